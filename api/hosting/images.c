@@ -8,6 +8,7 @@
 #include "api/hosting/hosting.h"
 #include "pantera/auth/project.h"
 #include "pantera/base/text.h"
+#include "pantera/image.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789._-/"
 #define TAG_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
@@ -262,7 +263,7 @@ static const json_t *part_get(struct flow *f, const char *kind, const char *name
 static const json_t *config_get(struct flow *f, const char *name, const char *manifest_digest)
 {
     return part_get(f, "blobs", name,
-                    text_at(part_get(f, "manifests", name, manifest_digest), "config.digest"));
+                    oci_parts_of(part_get(f, "manifests", name, manifest_digest)).config.digest);
 }
 
 /* The platforms of an index come from one Dockerfile, so any of them stands for all. While an upstream is
@@ -272,15 +273,15 @@ const char *image_user(struct flow *f, const char *pinned, const json_t *setting
     if (number_at(settings, "run_as_user") || flow_is_stopped(f))
         return "";
     struct reference image = reference_parse(f, pinned);
-    const json_t *platforms = value_at(part_get(f, "manifests", image.name, image.version), "manifests");
+    struct oci_list members = oci_parts_of(part_get(f, "manifests", image.name, image.version)).members;
     const json_t *config = config_get(f, image.name, image.version);
 
-    for (size_t i = 0; !config && i < json_array_size(platforms) && i < PLATFORMS_MAX; i++) {
-        const json_t *platform = json_array_get(platforms, i);
-        if (strcmp(text_at(platform, "platform.os"), "linux") != 0)
+    for (size_t i = 0; !config && i < members.count && i < PLATFORMS_MAX; i++) {
+        struct oci_descriptor member = oci_list_at(members, i);
+        if (strcmp(text_at(member.platform, "os"), "linux") != 0)
             continue;
         flow_catch(f, ERR_UPSTREAM);
-        config = config_get(f, image.name, text_at(platform, "digest"));
+        config = config_get(f, image.name, member.digest);
     }
     const char *user = text_at(config, "config.User");
     return strlen(user) <= USER_BYTES_MAX ? user : "";

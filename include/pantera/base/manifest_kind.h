@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The kinds of OCI manifests, as rows and responses spell them. src/formats/docker/kind.c decides. */
+/* The kinds of OCI manifests, as rows and responses spell them. src/image/kind.c decides. */
 #ifndef PANTERA_BASE_MANIFEST_KIND_H
 #define PANTERA_BASE_MANIFEST_KIND_H
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/image.h"
 #include "src/cli/migrate/images.h"
 #include "src/cli/scan/scan.h"
 
@@ -17,7 +18,7 @@ struct pull {
 
 struct pulled_manifest {
     struct answer answer;
-    const json_t *json;
+    struct oci_parts parts;
     char digest[72];
 };
 
@@ -49,10 +50,11 @@ static enum err manifest_pull(const struct pull *p, const char *reference, struc
     if (is_digest && digest_check(reference, why) != OK)
         return ERR_BAD_REQUEST;
     ret->answer = pull_ask(p, "manifests", reference, NULL);
-    ret->json = answer_json(p->arena, &ret->answer);
-    if (!ret->json)
+    const json_t *json = answer_json(p->arena, &ret->answer);
+    if (!json)
         return fail(why, ERR_UPSTREAM, "cannot read the manifest at %s: %s", import_repo_url(p->cli),
                     answer_error(p->arena, &ret->answer));
+    ret->parts = oci_parts_of(json);
     sha256(ret->answer.body, ret->answer.size, raw);
     hex_encode(raw, sizeof raw, ret->digest + strlen("sha256:"));
     if (is_digest && strcmp(reference, ret->digest) != 0)
@@ -61,16 +63,6 @@ static enum err manifest_pull(const struct pull *p, const char *reference, struc
 }
 
 /* --- the platforms of a named image --- */
-
-static const char *platform_name(struct arena *a, const json_t *platform)
-{
-    const char *variant = json_get_text(platform, "variant");
-
-    if (!platform)
-        return NULL;
-    return arena_printf(a, "%s/%s%s%s", json_get_text(platform, "os"),
-                        json_get_text(platform, "architecture"), *variant ? "/" : "", variant);
-}
 
 /* NOLINTNEXTLINE(misc-no-recursion): INDEX_DEPTH_MAX limits the depth */
 static enum err platforms_add(const struct pull *p, const char *reference, const char *platform,
@@ -83,17 +75,16 @@ static enum err platforms_add(const struct pull *p, const char *reference, const
     enum err e = manifest_pull(p, reference, &manifest, why);
     if (e != OK)
         return e;
-    const json_t *members = json_object_get(manifest.json, "manifests");
-    if (!members)
+    struct oci_list members = manifest.parts.members;
+    if (!members.json)
         json_array_append_new(targets,
                               json_pack("{s:s, s:s, s:s, s:s?}", "repository", p->repository, "image",
                                         p->image, "digest", manifest.digest, "platform", platform));
-    for (size_t i = 0; e == OK && i < json_array_size(members); i++) {
-        const json_t *member = json_array_get(members, i);
-        const char *name = platform_name(p->arena, json_object_get(member, "platform"));
-        bool is_attestation = name && strcmp(name, "unknown/unknown") == 0; /* as BuildKit marks them */
-        if (!is_attestation)
-            e = platforms_add(p, json_get_text(member, "digest"), name, depth + 1, targets, why);
+    for (size_t i = 0; e == OK && i < members.count; i++) {
+        struct oci_descriptor member = oci_list_at(members, i);
+        const char *name = oci_platform_name(p->arena, member.platform);
+        if (oci_member_is_platform(&member))
+            e = platforms_add(p, member.digest, name, depth + 1, targets, why);
     }
     return e;
 }
@@ -131,9 +122,8 @@ static enum err text_write(const char *path, const char *text, struct why *why)
     return fclose(file) == 0 && is_written ? OK : write_fail(why);
 }
 
-static enum err blob_pull(const struct pull *p, const json_t *descriptor, const char *layout, struct why *why)
+static enum err blob_pull(const struct pull *p, const char *digest, const char *layout, struct why *why)
 {
-    const char *digest = json_get_text(descriptor, "digest");
     enum err e = digest_check(digest, why);
     char hex[65];
 
@@ -181,14 +171,13 @@ enum err scan_pull(struct cli *cli, struct arena *a, const json_t *target, const
 
     if (e != OK)
         return e;
-    const json_t *config = json_object_get(manifest.json, "config");
-    const json_t *layers = json_object_get(manifest.json, "layers");
-    if (!config)
+    struct oci_list layers = manifest.parts.layers;
+    if (!manifest.parts.config.json)
         return fail(why, ERR_BAD_REQUEST, "not a container image: the manifest has no image configuration");
     e = manifest_write(&p, &manifest, layout, why);
     if (e == OK)
-        e = blob_pull(&p, config, layout, why);
-    for (size_t i = 0; e == OK && i < json_array_size(layers); i++)
-        e = blob_pull(&p, json_array_get(layers, i), layout, why);
+        e = blob_pull(&p, manifest.parts.config.digest, layout, why);
+    for (size_t i = 0; e == OK && i < layers.count; i++)
+        e = blob_pull(&p, oci_list_at(layers, i).digest, layout, why);
     return e;
 }

@@ -18,6 +18,7 @@
 #include "pantera/base/buf.h"
 #include "pantera/base/digest.h"
 #include "pantera/base/limits.h"
+#include "pantera/image.h"
 #include "pantera/registry.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/restore.h"
@@ -27,16 +28,6 @@
 #define CONFIG_LIMIT MIB(1)     /* an image configuration is read for its date */
 #define REFERRERS_LIMIT MIB(16) /* the list for one subject */
 enum { NAME_LIMIT = 255, TAG_LIMIT = 128, TAGS_LISTED = 100000, REFERENCES_LIMIT = 3000, PAGE_LIMIT = 1000 };
-
-#define TYPE_OCI_MANIFEST "application/vnd.oci.image.manifest.v1+json"
-#define TYPE_OCI_INDEX "application/vnd.oci.image.index.v1+json"
-#define TYPE_OCI_ARTIFACT "application/vnd.oci.artifact.manifest.v1+json"
-#define TYPE_DOCKER_MANIFEST "application/vnd.docker.distribution.manifest.v2+json"
-#define TYPE_DOCKER_SCHEMA1 "application/vnd.docker.distribution.manifest.v1+json" /* upstream only */
-#define TYPE_DOCKER_SCHEMA1_SIGNED "application/vnd.docker.distribution.manifest.v1+prettyjws"
-#define TYPE_DOCKER_LIST "application/vnd.docker.distribution.manifest.list.v2+json"
-#define TYPE_OCI_CONFIG "application/vnd.oci.image.config.v1+json"
-#define TYPE_DOCKER_CONFIG "application/vnd.docker.container.image.v1+json"
 
 /* --- names.c: pure --- */
 
@@ -56,6 +47,9 @@ struct oci_digest oci_digest_of(const struct digest_values *d, unsigned kind);
 
 bool oci_name_valid(const char *name);
 bool oci_tag_valid(const char *tag);
+/* Reads the digest in a tag like "sha256-HEX.sig", which cosign gives to signatures, attestations and SBOMs,
+ * or "sha256-HEX", which is the specification's tag for a list of referrers. */
+bool oci_tag_subject(struct arena *a, const char *tag, struct oci_digest *ret);
 
 enum oci_what { OCI_NOTHING, OCI_MANIFEST, OCI_BLOB, OCI_UPLOADS, OCI_UPLOAD, OCI_TAGS, OCI_REFERRERS };
 /* Parses the path after the repository: "<image>/manifests/<reference>", ... `reference` can also
@@ -72,23 +66,11 @@ bool oci_range_parse(const char *text, int64_t *ret_first, int64_t *ret_last);
 
 /* --- manifest.c: pure, for a pool thread --- */
 
-enum oci_kind {
-    OCI_KIND_IMAGE, /* a file system to run, or an index of such */
-    /* A runtime may run it, but it does not clearly declare a file system. Users see it as an image. It may
-     * also be an unknown kind of signature, so retention keeps it as long as its subject. */
-    OCI_KIND_UNUSUAL_IMAGE,
-    OCI_KIND_PLATFORM,   /* an image that is a member of an index */
-    OCI_KIND_ATTACHMENT, /* a signature, attestation or SBOM: claims no name, and has the age of its image */
-    OCI_KIND_CACHE,      /* BuildKit's build cache */
-    OCI_KIND_ARTIFACT,   /* anything else: a chart, a WebAssembly module, files */
-    OCI_KINDS
-};
-
 struct oci_reference {
     struct oci_digest digest;
     bool manifest;    /* otherwise a blob */
     bool either;      /* unclear media type: manifest or blob */
-    bool is_platform; /* an image in an index, and not an attestation */
+    bool is_platform; /* oci_member_is_platform, and certainly a manifest */
 };
 enum oci_dated { OCI_DATED_BY_NOTHING, OCI_DATED_BY_CONFIG, OCI_DATED_BY_IMAGE };
 struct oci_manifest {
@@ -118,31 +100,8 @@ enum err oci_manifest_read(struct arena *a, const char *data, size_t size, const
 /* Detects a manifest by its members. An image configuration is not a manifest. */
 bool oci_is_manifest(const char *data, size_t size);
 
-/* Parses an RFC 3339 date. 0: `text` is NULL, invalid, or a date before the first images. */
-int64_t oci_created_ms(const char *text);
 /* The annotation org.opencontainers.image.created; 0: missing. */
 int64_t oci_manifest_created_ms(const struct oci_manifest *m);
-
-/* --- kind.c: pure --- */
-
-/* Only the caller can know whether an index lists the manifest. */
-enum oci_kind oci_kind_of(const json_t *manifest, bool is_listed_by_index);
-/* "image", "platform", "attachment", "cache" or "artifact". */
-const char *oci_kind_name(enum oci_kind kind);
-/* True for a layer that clients may fetch from another server, such as the base of a Windows image. */
-bool oci_layer_is_foreign(const json_t *layer);
-/* For a manifest whose kind says that it is no image: returns a new list with the digests of the layers that
- * a runtime would unpack anyway. The manifest counts as an image if one of them is an archive or cannot be
- * read. "" stands for a layer whose first bytes prove nothing. */
-json_t *oci_doubtful_layers(const json_t *manifest, const char *media_type);
-enum { OCI_LAYER_HEAD_BYTES = 512 };
-/* True for a tar file and for compressed data. It looks at the first OCI_LAYER_HEAD_BYTES only. */
-bool oci_layer_is_archive(const char *data, size_t size);
-/* Reads the digest in a tag like "sha256-HEX.sig", which cosign gives to signatures, attestations and SBOMs,
- * or "sha256-HEX", which is the specification's tag for a list of referrers. */
-bool oci_tag_subject(struct arena *a, const char *tag, struct oci_digest *ret);
-bool oci_type_is_sbom(const char *type);
-bool oci_type_is_attestation(const char *type);
 
 /* --- referrers.c --- */
 

@@ -1,28 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/docker/manifest.c: parses manifests. Pure: runs on a pool thread. Of a manifest with
+/* src/formats/docker/manifest.c: checks manifests. Pure: runs on a pool thread. Of a manifest with
  * an unknown media type, only `subject` and `artifactType` are read. */
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "src/formats/docker/docker.h"
 
-static bool is_index(const char *type)
-{
-    return strcmp(type, TYPE_OCI_INDEX) == 0 || strcmp(type, TYPE_DOCKER_LIST) == 0;
-}
-
-static bool is_image(const char *type)
-{
-    return strcmp(type, TYPE_OCI_MANIFEST) == 0 || strcmp(type, TYPE_DOCKER_MANIFEST) == 0;
-}
-
 struct parse {
     struct arena *arena;
     bool theirs; /* from upstream: oci_manifest_read */
+    struct oci_parts parts;
     struct oci_manifest *m;
     unsigned first; /* rank of the image in dated_by, see note_first */
     struct why *why;
@@ -46,19 +36,17 @@ static enum err reference_add(struct parse *p, const struct oci_reference *r)
 }
 
 /* `where` names the descriptor in error messages. */
-static enum err descriptor_digest(struct parse *p, const json_t *descriptor, const char *where,
+static enum err descriptor_digest(struct parse *p, const struct oci_descriptor *descriptor, const char *where,
                                   struct oci_digest *ret)
 {
-    const char *text = json_string_value(json_object_get(descriptor, "digest"));
-
-    if (!json_is_object(descriptor) || !text)
+    if (!*descriptor->digest)
         return fail(p->why, ERR_BAD_REQUEST, "%s has no digest", where);
-    if (!oci_digest_parse(text, ret))
-        return fail(p->why, ERR_BAD_REQUEST, "%s: '%.80s' is not a valid digest", where, text);
+    if (!oci_digest_parse(descriptor->digest, ret))
+        return fail(p->why, ERR_BAD_REQUEST, "%s: '%.80s' is not a valid digest", where, descriptor->digest);
     return OK;
 }
 
-static enum err add_blob(struct parse *p, const json_t *descriptor, const char *where)
+static enum err add_blob(struct parse *p, const struct oci_descriptor *descriptor, const char *where)
 {
     struct oci_reference r = { .manifest = false };
     enum err e = descriptor_digest(p, descriptor, where, &r.digest);
@@ -69,18 +57,16 @@ static enum err add_blob(struct parse *p, const json_t *descriptor, const char *
 }
 
 /* Chooses the image whose date stands for the index: the first for amd64, the most used
- * platform, otherwise the first for any platform. Attestations have the architecture "unknown"
- * and come last. */
-static void note_first(struct parse *p, const json_t *descriptor, const char *type,
+ * platform, otherwise the first for any platform. Attestations come last. */
+static void note_first(struct parse *p, const struct oci_descriptor *descriptor,
                        const struct oci_digest *digest)
 {
-    const char *machine =
-        json_string_value(json_object_get(json_object_get(descriptor, "platform"), "architecture"));
-    unsigned worth = !type || !is_image(type)          ? 0
-                     : !machine                        ? 2
-                     : strcmp(machine, "unknown") == 0 ? 1
-                     : strcmp(machine, "amd64") != 0   ? 3
-                                                       : 4;
+    const char *machine = json_string_at(descriptor->platform, "architecture");
+    unsigned worth = !oci_type_is_image(descriptor->media_type) ? 0
+                     : !oci_member_is_platform(descriptor)      ? 1
+                     : !machine                                 ? 2
+                     : strcmp(machine, "amd64") != 0            ? 3
+                                                                : 4;
 
     if (worth <= p->first)
         return;
@@ -89,70 +75,64 @@ static void note_first(struct parse *p, const json_t *descriptor, const char *ty
     p->m->dated_by_kind = OCI_DATED_BY_IMAGE;
 }
 
-static enum err add_child(struct parse *p, const json_t *descriptor)
+static enum err add_child(struct parse *p, const struct oci_descriptor *descriptor)
 {
-    const char *type = json_string_value(json_object_get(descriptor, "mediaType"));
     struct oci_reference r = { .manifest = true };
     enum err e = descriptor_digest(p, descriptor, "a manifest in the index", &r.digest);
 
     /* Build caches put layers into an index. */
-    r.either = !type || !(is_index(type) || is_image(type));
-    const char *machine = json_get_text(json_object_get(descriptor, "platform"), "architecture");
-    r.is_platform = type && is_image(type) && strcmp(machine, "unknown") != 0;
+    r.either = !oci_type_is_index(descriptor->media_type) && !oci_type_is_image(descriptor->media_type);
+    r.is_platform = !r.either && oci_member_is_platform(descriptor);
     if (!e)
-        note_first(p, descriptor, type, &r.digest);
+        note_first(p, descriptor, &r.digest);
     return e ? e : reference_add(p, &r);
 }
 
-static enum err read_list(struct parse *p, const json_t *list, bool children, const char *where)
+static enum err read_list(struct parse *p, struct oci_list list, bool children, const char *where)
 {
-    const json_t *item;
-    size_t i;
     enum err e = OK;
 
-    if (list && !json_is_null(list) && !json_is_array(list))
+    if (list.json && !json_is_null(list.json) && !json_is_array(list.json))
         return fail(p->why, ERR_BAD_REQUEST, "%s is not an array", where);
-    json_array_foreach (list, i, item)
-        if ((e = children ? add_child(p, item) : add_blob(p, item, where)))
-            break;
+    for (size_t i = 0; e == OK && i < list.count; i++) {
+        struct oci_descriptor item = oci_list_at(list, i);
+        e = children ? add_child(p, &item) : add_blob(p, &item, where);
+    }
     return e;
 }
 
 /* image-spec: the configuration of an image has a date in `created`. */
-static void note_config(struct parse *p, const json_t *config)
+static void note_config(struct parse *p, const struct oci_descriptor *config)
 {
-    const char *type = json_string_value(json_object_get(config, "mediaType"));
-
-    bool is_of_image = type && (strcmp(type, TYPE_OCI_CONFIG) == 0 || strcmp(type, TYPE_DOCKER_CONFIG) == 0);
-    if (!is_of_image || json_integer_value(json_object_get(config, "size")) > (json_int_t)CONFIG_LIMIT ||
+    if (!oci_type_is_config(config->media_type) || config->size > (int64_t)CONFIG_LIMIT ||
         descriptor_digest(p, config, "config", &p->m->dated_by))
         return;
     p->m->dated_by_kind = OCI_DATED_BY_CONFIG;
 }
 
-static enum err read_references(struct parse *p, const json_t *root)
+static enum err read_references(struct parse *p)
 {
     const char *type = p->m->media_type;
-    const json_t *config = json_object_get(root, "config"), *children = json_object_get(root, "manifests");
+    const struct oci_parts *parts = &p->parts;
     enum err e;
 
-    if (is_index(type)) {
-        if (!children || config || json_object_get(root, "layers"))
+    if (oci_type_is_index(type)) {
+        if (!parts->members.json || parts->config.json || parts->layers.json)
             return fail(p->why, ERR_BAD_REQUEST,
                         "an index must have 'manifests', and cannot have 'config' or 'layers'");
-        return read_list(p, children, true, "manifests");
+        return read_list(p, parts->members, true, "manifests");
     }
-    if (is_image(type)) {
-        if (!config || children)
+    if (oci_type_is_image(type)) {
+        if (!parts->config.json || parts->members.json)
             return fail(p->why, ERR_BAD_REQUEST,
                         "an image manifest must have 'config', and cannot have 'manifests'");
-        if ((e = add_blob(p, config, "config")))
+        if ((e = add_blob(p, &parts->config, "config")))
             return e;
-        note_config(p, config);
-        return read_list(p, json_object_get(root, "layers"), false, "layers");
+        note_config(p, &parts->config);
+        return read_list(p, parts->layers, false, "layers");
     }
     if (strcmp(type, TYPE_OCI_ARTIFACT) == 0)
-        return read_list(p, json_object_get(root, "blobs"), false, "blobs");
+        return read_list(p, parts->blobs, false, "blobs");
     return OK;
 }
 
@@ -169,7 +149,7 @@ static enum err read_their_type(struct parse *p, const json_t *root, const char 
         p->m->media_type = arena_strndup(p->arena, content_type, n);
     else if (!json_is_integer(json_object_get(root, "schemaVersion")))
         return fail(p->why, ERR_BAD_REQUEST, "the manifest has neither a media type nor a schemaVersion");
-    else if (json_object_get(root, "manifests"))
+    else if (p->parts.members.json)
         p->m->media_type = TYPE_OCI_INDEX;
     else if (json_object_get(root, "fsLayers"))
         p->m->media_type =
@@ -202,9 +182,9 @@ static enum err read_type(struct parse *p, const json_t *root, const char *conte
     if (says && (!*says || strlen(says) > 100))
         return fail(p->why, ERR_BAD_REQUEST, "mediaType must be 1 to 100 characters long");
     p->m->media_type = sent ? sent : says ? arena_strdup(p->arena, says) : NULL;
-    if (!p->m->media_type && json_object_get(root, "manifests"))
+    if (!p->m->media_type && p->parts.members.json)
         p->m->media_type = TYPE_OCI_INDEX;
-    if (!p->m->media_type && json_object_get(root, "config"))
+    if (!p->m->media_type && p->parts.config.json)
         p->m->media_type = TYPE_OCI_MANIFEST;
     if (!p->m->media_type)
         return fail(p->why, ERR_BAD_REQUEST, "the media type is unknown; send a Content-Type header");
@@ -220,26 +200,16 @@ static void read_artifact(struct parse *p, const json_t *root)
     const char *type = json_string_value(json_object_get(root, "artifactType"));
     json_t *annotations = json_object_get(root, "annotations");
 
-    if ((!type || !*type) && is_image(p->m->media_type))
-        type = json_string_value(json_object_get(json_object_get(root, "config"), "mediaType"));
+    if ((!type || !*type) && oci_type_is_image(p->m->media_type))
+        type = p->parts.config.media_type;
     p->m->artifact_type = type && *type ? arena_strdup(p->arena, type) : NULL;
-    p->m->kind = oci_kind_of(root, false);
+    p->m->kind = oci_kind_of(root);
     if (p->m->kind != OCI_KIND_IMAGE && p->m->kind != OCI_KIND_UNUSUAL_IMAGE)
         p->m->doubtful_layers = json_in(p->arena, oci_doubtful_layers(root, p->m->media_type));
     if (json_is_object(annotations)) {
         p->m->annotations = json_incref(annotations);
         json_in(p->arena, p->m->annotations);
     }
-}
-
-/* Older dates than the first images come from reproducible builds, which set a fixed date. */
-#define IMAGES_BEGIN_MS 1356998400000ll /* 2013-01-01 */
-
-int64_t oci_created_ms(const char *text)
-{
-    int64_t ms = rfc3339_ms(text);
-
-    return ms < IMAGES_BEGIN_MS ? 0 : ms;
 }
 
 int64_t oci_manifest_created_ms(const struct oci_manifest *m)
@@ -272,12 +242,11 @@ enum err oci_manifest_read(struct arena *a, const char *data, size_t size, const
         json_decref(root);
         return fail(why, ERR_BAD_REQUEST, "not a JSON object");
     }
-    json_in(a, root);
+    p.parts = oci_parts_of(json_in(a, root));
     if ((e = read_their_type(&p, root, content_type)))
         return e;
-    (void)read_references(&p, root); /* clients decide whether they can use it */
-    ret->has_subject =
-        oci_digest_parse(json_get_text(json_object_get(root, "subject"), "digest"), &ret->subject);
+    (void)read_references(&p); /* clients decide whether they can use it */
+    ret->has_subject = oci_digest_parse(p.parts.subject.digest, &ret->subject);
     read_artifact(&p, root);
     return OK;
 }
@@ -294,19 +263,20 @@ enum err oci_manifest_parse(struct arena *a, const char *data, size_t size, cons
     *ret = (struct oci_manifest){ 0 };
     if (!(root = json_read(data, size, JSON_REJECT_DUPLICATES, &error)))
         return fail(why, ERR_BAD_REQUEST, "not valid JSON: %.120s", error.text);
-    json_in(a, root);
+    p.parts = oci_parts_of(json_in(a, root));
     if (!json_is_object(root))
         return fail(why, ERR_BAD_REQUEST, "not a JSON object");
     if ((e = read_type(&p, root, content_type)))
         return e;
     version = json_object_get(root, "schemaVersion");
-    if ((is_index(ret->media_type) || is_image(ret->media_type)) && json_integer_value(version) != 2)
+    if ((oci_type_is_index(ret->media_type) || oci_type_is_image(ret->media_type)) &&
+        json_integer_value(version) != 2)
         return fail(why, ERR_BAD_REQUEST, "schemaVersion must be 2");
-    if ((e = read_references(&p, root)))
+    if ((e = read_references(&p)))
         return e;
-    subject = json_object_get(root, "subject");
+    subject = p.parts.subject.json;
     if (subject && !json_is_null(subject)) {
-        if ((e = descriptor_digest(&p, subject, "subject", &ret->subject)))
+        if ((e = descriptor_digest(&p, &p.parts.subject, "subject", &ret->subject)))
             return e;
         ret->has_subject = true;
     }

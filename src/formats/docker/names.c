@@ -68,6 +68,16 @@ const char *oci_digest_text(struct arena *a, const struct oci_digest *d)
 
 /* --- names and tags --- */
 
+bool oci_tag_subject(struct arena *a, const char *tag, struct oci_digest *ret)
+{
+    char *digest = arena_strndup(a, tag, strcspn(tag, ".")), *dash = strchr(digest, '-');
+
+    if (!dash)
+        return false;
+    *dash = ':';
+    return oci_digest_parse(digest, ret);
+}
+
 static bool is_alnum_lower(char c)
 {
     return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');

@@ -20,7 +20,7 @@ static void digest_add(struct arena *a, const char *image, const char *text, str
 {
     struct oci_digest digest;
 
-    if (!text || !oci_digest_parse(text, &digest))
+    if (!oci_digest_parse(text, &digest))
         return;
     path_add(a, manifest_path(a, image, &digest), ret);
     path_add(a, blob_path(a, image, &digest), ret);
@@ -47,22 +47,16 @@ void oci_digests_need(struct arena *a, const char *image, const char *text, stru
     digests_add(a, image, text, "sha512:", 7 + 128, ret);
 }
 
-static const char *descriptor_digest(const json_t *descriptor)
+static void own_parts_set(struct arena *a, const char *image, const struct oci_parts *parts,
+                          struct format_needs *ret)
 {
-    return json_string_value(json_object_get(descriptor, "digest"));
-}
-
-static void own_parts_set(struct arena *a, const char *image, const json_t *root, struct format_needs *ret)
-{
-    static const char *const lists[] = { "layers", "manifests", "blobs" };
+    const struct oci_list lists[] = { parts->layers, parts->members, parts->blobs };
     struct format_needs own = { 0 };
 
-    digest_add(a, image, descriptor_digest(json_object_get(root, "config")), &own);
-    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
-        const json_t *list = json_object_get(root, lists[i]);
-        for (size_t k = 0; k < json_array_size(list); k++)
-            digest_add(a, image, descriptor_digest(json_array_get(list, k)), &own);
-    }
+    digest_add(a, image, parts->config.digest, &own);
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
+        for (size_t k = 0; k < lists[i].count; k++)
+            digest_add(a, image, oci_list_at(lists[i], k).digest, &own);
     ret->own_paths = own.paths;
     ret->own_count = own.count;
 }
@@ -71,14 +65,14 @@ static const char *tag_belongs_to(struct arena *a, const char *path, const char 
 {
     struct file_identity tag = file_identify(a, "docker", path);
 
-    if (tag.belongs_to && oci_kind_of(json_in(a, json_read(data, size, 0, NULL)), false) == OCI_KIND_IMAGE)
+    if (tag.belongs_to && oci_kind_of(json_in(a, json_read(data, size, 0, NULL))) == OCI_KIND_IMAGE)
         return NULL;
     return tag.belongs_to;
 }
 
 bool oci_needs(struct arena *a, const char *path, const char *data, size_t size, struct format_needs *ret)
 {
-    const char *image, *subject;
+    const char *image;
     struct oci_digest digest;
 
     if (!oci_manifest_at(a, path, &image, &digest)) {
@@ -90,27 +84,15 @@ bool oci_needs(struct arena *a, const char *path, const char *data, size_t size,
     if (!root)
         return false;
     oci_digests_need(a, image, json_text(a, json_incref(root)), ret); /* without the sender's escapes */
-    own_parts_set(a, image, root, ret);
-    subject = descriptor_digest(json_object_get(root, "subject"));
-    if (subject && oci_kind_of(root, false) != OCI_KIND_IMAGE && oci_digest_parse(subject, &digest))
+    struct oci_parts parts = oci_parts_of(root);
+    own_parts_set(a, image, &parts, ret);
+    if (oci_digest_parse(parts.subject.digest, &digest) && oci_kind_of(root) != OCI_KIND_IMAGE)
         ret->belongs_to = manifest_path(a, image, &digest);
     json_decref(root);
     return true;
 }
 
 /* --- what a pull needs --- */
-
-/* NULL: the member of the index is for no platform, as an attestation is. */
-static const char *platform_name(struct arena *a, const json_t *descriptor)
-{
-    const json_t *platform = json_object_get(descriptor, "platform");
-    const char *os = json_get_text(platform, "os");
-
-    if (!*os || strcmp(os, "unknown") == 0)
-        return NULL;
-    return arena_printf(a, "%.40s/%.40s/%.40s", os, json_get_text(platform, "architecture"),
-                        json_get_text(platform, "variant"));
-}
 
 static struct document blob_document(struct arena *a, const char *image, const struct oci_digest *digest)
 {
@@ -121,34 +103,41 @@ static struct document blob_document(struct arena *a, const char *image, const s
                               .expected = arena_memdup(a, &expected, sizeof expected) };
 }
 
+static struct document member_document(struct arena *a, const char *image,
+                                       const struct oci_descriptor *member, const struct oci_digest *digest)
+{
+    const char *platform = oci_member_is_platform(member) ? oci_platform_name(a, member->platform) : NULL;
+
+    return (struct document){ .kind = &oci_content,
+                              .path = manifest_path(a, image, digest),
+                              .package = image,
+                              .file = platform,
+                              .optional = true };
+}
+
 /* A client needs one image of an index, and all blobs of an image. */
 static unsigned content_list(const struct document_source *s, const struct document *d, struct arena *a,
                              struct document *ret, unsigned room)
 {
-    json_t *root = json_in(a, json_read_foreign(s->data, s->size, 0, NULL));
-    bool is_index = json_object_get(root, "manifests") != NULL;
-    json_t *descriptors = json_object_get(root, is_index ? "manifests" : "layers");
-    const json_t *descriptor;
+    struct oci_parts parts = oci_parts_of(json_in(a, json_read_foreign(s->data, s->size, 0, NULL)));
+    bool is_index = parts.members.json != NULL;
+    struct oci_list list = is_index ? parts.members : parts.layers;
     struct oci_digest digest;
     unsigned count = 0;
-    size_t i;
 
-    json_t *config = json_object_get(root, "config");
-    if (json_integer_value(json_object_get(config, "size")) > (json_int_t)strlen("{}"))
-        json_array_append(descriptors, config); /* Clients of artifacts do not fetch an empty one. */
-    json_array_foreach (descriptors, i, descriptor) {
-        bool is_foreign = json_array_size(json_object_get(descriptor, "urls")) > 0;
-        if (count == room || is_foreign || !oci_digest_parse(json_get_text(descriptor, "digest"), &digest))
+    for (size_t i = 0; i < list.count && count < room; i++) {
+        struct oci_descriptor part = oci_list_at(list, i);
+        if (oci_layer_is_foreign(&part) || !oci_digest_parse(part.digest, &digest))
             continue;
         if (is_index)
-            ret[count++] = (struct document){ .kind = &oci_content,
-                                              .path = manifest_path(a, d->package, &digest),
-                                              .package = d->package,
-                                              .file = platform_name(a, descriptor),
-                                              .optional = true };
+            ret[count++] = member_document(a, d->package, &part, &digest);
         else
             ret[count++] = blob_document(a, d->package, &digest);
     }
+    /* Clients of artifacts do not fetch an empty configuration. */
+    bool needs_config = !is_index && parts.config.size > (int64_t)strlen("{}");
+    if (needs_config && count < room && oci_digest_parse(parts.config.digest, &digest))
+        ret[count++] = blob_document(a, d->package, &digest);
     return count;
 }
 

@@ -10,7 +10,7 @@ static json_t *list_load(const char *data, size_t size, json_t **ret_manifests)
 {
     json_t *root = data && size ? json_read(data, size, 0, NULL) : NULL;
 
-    *ret_manifests = json_object_get(root, "manifests");
+    *ret_manifests = oci_parts_of(root).members.json;
     if (json_is_array(*ret_manifests))
         return root;
     json_decref(root);
@@ -103,7 +103,7 @@ enum err referrers_join(const struct document_source *sources, unsigned count, c
         while (at < s->size &&
                (page = json_read(s->data + at, s->size - at, JSON_DISABLE_EOF_CHECK, &error))) {
             at += (size_t)error.position;
-            join_add(&j, json_object_get(page, "manifests"));
+            join_add(&j, oci_parts_of(page).members.json);
             json_decref(page);
         }
     }

@@ -6,9 +6,9 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/image.h"
 #include "src/formats/helm/helm.h"
 
-#define MANIFEST "application/vnd.oci.image.manifest.v1+json"
 #define LAYER "application/vnd.cncf.helm.chart."
 
 const struct document_kind helm_oci_kind = { .name = "helm-oci", .limit = MIB(4) };
@@ -58,7 +58,7 @@ const struct document *helm_oci_index(struct arena *a, const char *index_url, co
     d = arena_alloc(a, sizeof *d);
     *d = (struct document){
         .kind = &helm_oci_kind,
-        .accept = MANIFEST,
+        .accept = TYPE_OCI_MANIFEST,
         .path = arena_printf(a, ".helm/oci/%s-%s.json", name, version),
         .url_path =
             arena_printf(a, "%s://%.*s/v2/%.*s/manifests/%s", is_plain(index_url, host, n) ? "http" : "https",
@@ -70,16 +70,16 @@ const struct document *helm_oci_index(struct arena *a, const char *index_url, co
 enum err helm_oci_locate(const struct document_source *manifest, const struct file_want *want,
                          struct arena *a, struct file_facts *ret, struct why *why)
 {
-    json_t *root = json_read(manifest->data, manifest->size, 0, NULL), *layer;
-    size_t i;
+    json_t *root = json_read(manifest->data, manifest->size, 0, NULL);
+    struct oci_list layers = oci_parts_of(root).layers;
     bool prov = text_has_suffix(want->path, ".prov");
     const char *part = prov ? "provenance." : "content.", *end = strstr(want->index->url_path, "/manifests/");
 
     ret->url = NULL;
-    json_array_foreach (json_object_get(root, "layers"), i, layer) {
-        const char *type = json_string_value(json_object_get(layer, "mediaType"));
-        const char *digest = json_string_value(json_object_get(layer, "digest"));
-        if (!type || !digest || strncmp(type, LAYER, strlen(LAYER)) != 0 ||
+    for (size_t i = 0; i < layers.count; i++) {
+        struct oci_descriptor layer = oci_list_at(layers, i);
+        const char *type = layer.media_type, *digest = layer.digest;
+        if (strncmp(type, LAYER, strlen(LAYER)) != 0 ||
             strncmp(type + strlen(LAYER), part, strlen(part)) != 0 || strncmp(digest, "sha256:", 7) != 0 ||
             strlen(digest) != 71 || !hex_decode(digest + 7, 64, ret->digests.sha256))
             continue;

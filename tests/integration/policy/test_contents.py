@@ -70,7 +70,8 @@ def buildx(client, name, platform, document):
         "vnd.docker.reference.type": "attestation-manifest",
         "vnd.docker.reference.digest": platform["digest"],
     }
-    return attach(client, name, {"predicate": document}, IN_TOTO) | {"annotations": annotations}
+    member = attach(client, name, {"predicate": document}, IN_TOTO)
+    return member | {"annotations": annotations, "platform": {"os": "unknown", "architecture": "unknown"}}
 
 
 def test_every_kind_of_attachment_is_read_and_other_images_are_unknown(bench):

@@ -61,12 +61,12 @@ static void required_parts_add(struct copy_plan *plan, const struct oci_manifest
 static void referrers_follow(struct copy_plan *plan, const struct copy_item *item, const char *data,
                              size_t size)
 {
-    json_t *list = json_read(data, size, 0, NULL), *entry;
+    json_t *list = json_read(data, size, 0, NULL);
+    struct oci_list entries = oci_parts_of(list).members;
     struct oci_digest digest;
-    size_t i;
 
-    json_array_foreach (json_object_get(list, "manifests"), i, entry)
-        if (oci_digest_parse(json_get_text(entry, "digest"), &digest))
+    for (size_t i = 0; i < entries.count; i++)
+        if (oci_digest_parse(oci_list_at(entries, i).digest, &digest))
             manifest_add(plan, &digest, true);
     json_decref(list);
 }
@@ -74,10 +74,9 @@ static void referrers_follow(struct copy_plan *plan, const struct copy_item *ite
 /* cosign adds each signature as a layer. The tag that stands in for the referrers API is an index. */
 static const json_t *entries_read(struct arena *a, const char *text)
 {
-    const json_t *manifest = json_in(a, json_read(text, strlen(text), 0, NULL));
-    const json_t *members = json_object_get(manifest, "manifests");
+    struct oci_parts parts = oci_parts_of(json_in(a, json_read(text, strlen(text), 0, NULL)));
 
-    return members ? members : json_object_get(manifest, "layers");
+    return parts.members.json ? parts.members.json : parts.layers.json;
 }
 
 static bool signatures_include(const char *whole, const char *part)

@@ -8,7 +8,6 @@
 #include "src/formats/docker/image/image.h"
 
 enum { PLATFORMS_MAX = 64, LAYERS_MAX = 256, REFERRERS_MAX = 100 };
-#define CLAIMED_SIZE_MAX (1ll << 40) /* so that no sum of claimed sizes overflows */
 
 struct describing {
     struct image_files *f;
@@ -41,13 +40,6 @@ static json_t *file_of(struct describing *d, path_of_digest *path, const char *t
     return oci_digest_parse(text, &digest) ? file_get(d, path(&d->f->arena, d->f->name, &digest)) : NULL;
 }
 
-static json_int_t size_of(const json_t *descriptor)
-{
-    json_int_t size = json_integer_value(json_object_get(descriptor, "size"));
-
-    return size > 0 && size <= CLAIMED_SIZE_MAX ? size : 0;
-}
-
 /* Copies a member if it has the expected type. */
 static void member_copy(json_t *to, const char *name, const json_t *from, const char *key, json_type type)
 {
@@ -59,69 +51,50 @@ static void member_copy(json_t *to, const char *name, const json_t *from, const 
 
 /* --- one platform --- */
 
-/* "linux/arm64/v8", from a configuration or from the member `platform` in an index. */
-static json_t *platform_name(const json_t *platform)
-{
-    const char *os = json_get_text(platform, "os"), *variant = json_get_text(platform, "variant");
-
-    return *os ? json_sprintf("%s/%s%s%s", os, json_get_text(platform, "architecture"), *variant ? "/" : "",
-                              variant)
-               : NULL;
-}
-
 /* A build cache can be an index that lists layers. */
-static json_t *layers_of(const json_t *manifest)
+static struct oci_list layers_of(const json_t *manifest)
 {
-    json_t *members = json_object_get(manifest, "manifests");
+    struct oci_parts parts = oci_parts_of(manifest);
 
-    return members && oci_kind_of(manifest, false) == OCI_KIND_CACHE ? members
-                                                                     : json_object_get(manifest, "layers");
+    return parts.members.json && oci_kind_of(manifest) == OCI_KIND_CACHE ? parts.members : parts.layers;
 }
 
 /* The history has an entry for each step of the build, also for steps that made no layer. */
-static json_t *layers_describe(const json_t *layers, const json_t *history)
+static json_t *layers_describe(struct oci_list layers, const json_t *history)
 {
-    json_t *list = json_array(), *layer;
-    size_t step = 0, i;
+    json_t *list = json_array();
+    size_t step = 0;
 
-    json_array_foreach (layers, i, layer) {
-        if (i == LAYERS_MAX)
-            break;
+    for (size_t i = 0; i < layers.count && i < LAYERS_MAX; i++) {
+        struct oci_descriptor layer = oci_list_at(layers, i);
         while (json_is_true(json_object_get(json_array_get(history, step), "empty_layer")))
             step++;
-        json_t *item =
-            json_pack("{s:s, s:I}", "digest", json_get_text(layer, "digest"), "size", size_of(layer));
-        member_copy(item, "media_type", layer, "mediaType", JSON_STRING);
+        json_t *item = json_pack("{s:s, s:I}", "digest", layer.digest, "size", (json_int_t)layer.size);
+        member_copy(item, "media_type", layer.json, "mediaType", JSON_STRING);
         member_copy(item, "command", json_array_get(history, step++), "created_by", JSON_STRING);
-        member_copy(item, "title", json_object_get(layer, "annotations"), "org.opencontainers.image.title",
-                    JSON_STRING);
+        member_copy(item, "title", layer.annotations, "org.opencontainers.image.title", JSON_STRING);
         json_array_append_new(list, item);
     }
     return list;
-}
-
-static bool is_configuration(const char *type)
-{
-    return strcmp(type, TYPE_OCI_CONFIG) == 0 || strcmp(type, TYPE_DOCKER_CONFIG) == 0;
 }
 
 /* `manifest` NULL: it is not stored. `named`: the platform as an index names it, or NULL. */
 static json_t *platform_describe(struct describing *d, const char *digest, const json_t *manifest,
                                  const json_t *named)
 {
-    const json_t *descriptor = json_object_get(manifest, "config"), *config = NULL;
-    json_t *item = json_pack("{s:s}", "digest", digest), *layer;
-    json_int_t size = size_of(descriptor);
-    size_t i;
+    struct oci_descriptor descriptor = oci_parts_of(manifest).config;
+    const json_t *config = NULL;
 
-    if (is_configuration(json_get_text(descriptor, "mediaType")) && (d->f->detailed || !named))
-        config = file_of(d, blob_path, json_get_text(descriptor, "digest"));
-    json_object_set_new(item, "platform", platform_name(named ? named : config));
+    if (oci_type_is_config(descriptor.media_type) && (d->f->detailed || !named))
+        config = file_of(d, blob_path, descriptor.digest);
+    const char *name = oci_platform_name(&d->f->arena, named ? named : config);
+    json_t *item = json_pack("{s:s, s:s*}", "digest", digest, "platform", name);
     if (!manifest)
         return item;
-    const json_t *layers = layers_of(manifest);
-    json_array_foreach (layers, i, layer)
-        size += i < REFERENCES_LIMIT ? size_of(layer) : 0;
+    struct oci_list layers = layers_of(manifest);
+    int64_t size = descriptor.size;
+    for (size_t i = 0; i < layers.count && i < REFERENCES_LIMIT; i++)
+        size += oci_list_at(layers, i).size;
     json_object_set_new(item, "size", json_integer(size));
     if (!d->f->detailed)
         return item;
@@ -167,14 +140,13 @@ static void referrers_find(struct describing *d, const char *digest, json_t *lis
     static const char *const suffixes[][2] = { { "sig", "signature" },
                                                { "att", "attestation" },
                                                { "sbom", "sbom" } };
-    json_t *one;
-    size_t i;
+    struct oci_list referrers = oci_parts_of(file_of(d, referrers_path, digest)).members;
 
-    json_array_foreach (json_object_get(file_of(d, referrers_path, digest), "manifests"), i, one) {
-        const char *type = json_get_text(one, "artifactType");
-        referrer_add(d, list, json_get_text(one, "digest"), kind_of(type), type);
+    for (size_t i = 0; i < referrers.count; i++) {
+        struct oci_descriptor referrer = oci_list_at(referrers, i);
+        referrer_add(d, list, referrer.digest, kind_of(referrer.artifact_type), referrer.artifact_type);
     }
-    for (i = 0; i < sizeof suffixes / sizeof *suffixes; i++) {
+    for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++) {
         char *tag = arena_printf(&d->f->arena, "%s.%s", digest, suffixes[i][0]);
         tag[strcspn(tag, ":")] = '-';
         if (json_object_get(d->f->tagged, tag))
@@ -184,35 +156,34 @@ static void referrers_find(struct describing *d, const char *digest, json_t *lis
 
 /* --- images --- */
 
-/* BuildKit puts its attestations into the index, with an annotation that marks them. */
-static void index_describe(struct describing *d, const json_t *index, json_t *platforms, json_t *referrers)
+/* BuildKit puts its attestations into the index. */
+static void index_describe(struct describing *d, struct oci_list members, json_t *platforms,
+                           json_t *referrers)
 {
-    json_t *one;
-    size_t i;
-
-    json_array_foreach (json_object_get(index, "manifests"), i, one) {
-        const char *digest = json_get_text(one, "digest");
+    for (size_t i = 0; i < members.count; i++) {
+        struct oci_descriptor member = oci_list_at(members, i);
+        const char *digest = member.digest;
         json_object_set_new(d->parts, digest, json_true());
-        if (*json_get_text(json_object_get(one, "annotations"), "vnd.docker.reference.type"))
+        if (!oci_member_is_platform(&member))
             referrer_add(d, referrers, digest, "attestation", "");
         else if (json_array_size(platforms) < PLATFORMS_MAX && !budget_spent())
-            json_array_append_new(platforms, platform_describe(d, digest, file_of(d, manifest_path, digest),
-                                                               json_object_get(one, "platform")));
+            json_array_append_new(
+                platforms, platform_describe(d, digest, file_of(d, manifest_path, digest), member.platform));
     }
 }
 
 static void manifest_describe(struct describing *d, json_t *image, const json_t *manifest)
 {
     const char *digest = json_get_text(image, "digest");
-    const json_t *config = json_object_get(manifest, "config");
+    struct oci_parts parts = oci_parts_of(manifest);
     json_t *platforms = json_array(), *referrers = json_array(), *platform;
     json_int_t size = 0;
     size_t i;
 
-    enum oci_kind kind = oci_kind_of(manifest, false);
+    enum oci_kind kind = oci_kind_of(manifest);
     json_object_set_new(image, "kind", json_string(oci_kind_name(kind)));
-    if (json_object_get(manifest, "manifests") && kind != OCI_KIND_CACHE)
-        index_describe(d, manifest, platforms, referrers);
+    if (parts.members.json && kind != OCI_KIND_CACHE)
+        index_describe(d, parts.members, platforms, referrers);
     else
         json_array_append_new(platforms, platform_describe(d, digest, manifest, NULL));
     referrers_find(d, digest, referrers);
@@ -222,10 +193,10 @@ static void manifest_describe(struct describing *d, json_t *image, const json_t 
     json_object_set_new(image, "platforms", platforms);
     json_object_set_new(image, "referrers", referrers);
     member_copy(image, "media_type", manifest, "mediaType", JSON_STRING);
-    if (!is_configuration(json_get_text(config, "mediaType")))
-        member_copy(image, "artifact_type", config, "mediaType", JSON_STRING);
+    if (!oci_type_is_config(parts.config.media_type))
+        member_copy(image, "artifact_type", parts.config.json, "mediaType", JSON_STRING);
     member_copy(image, "artifact_type", manifest, "artifactType", JSON_STRING);
-    member_copy(image, "subject", json_object_get(manifest, "subject"), "digest", JSON_STRING);
+    member_copy(image, "subject", parts.subject.json, "digest", JSON_STRING);
     if (d->f->detailed)
         member_copy(image, "annotations", manifest, "annotations", JSON_OBJECT);
 }

@@ -45,13 +45,14 @@ static void load_next(struct finding *f);
 static void search(struct work *work)
 {
     struct finding *f = container_of(work, struct finding, work);
-    json_t *index = json_read_foreign(f->text, f->size, 0, NULL), *listed;
-    size_t i;
+    json_t *index = json_read_foreign(f->text, f->size, 0, NULL);
+    struct oci_list members = oci_parts_of(index).members;
 
-    json_array_foreach (json_object_get(index, "manifests"), i, listed) {
+    for (size_t i = 0; i < members.count; i++) {
+        struct oci_descriptor member = oci_list_at(members, i);
         /* A client's own index of referrers must not keep a signature from being withdrawn. */
-        bool is_referrer = f->is_attachment && !json_object_get(listed, "platform");
-        if (!is_referrer && strcmp(json_get_text(listed, "digest"), f->digest) == 0)
+        bool is_referrer = f->is_attachment && !member.platform;
+        if (!is_referrer && strcmp(member.digest, f->digest) == 0)
             f->found = true;
     }
     json_decref(index);
@@ -100,8 +101,7 @@ static void on_entries(const struct repo *repo, const struct registry_entry *ent
         const char *path = arena_printf(a, "%s/%s", f->folder, entries[i].name);
         if (registry_stat(f->task.worker->registry, a, repo, path, &stat) || !stat.content_type)
             continue;
-        if (strcmp(stat.content_type, TYPE_OCI_INDEX) != 0 &&
-            strcmp(stat.content_type, TYPE_DOCKER_LIST) != 0)
+        if (!oci_type_is_index(stat.content_type))
             continue;
         f->indexes = arena_grow(&f->task.arena, f->indexes, f->count, sizeof *f->indexes);
         f->indexes[f->count++] = oci_digest_of(&stat.digests, f->digest_kind);

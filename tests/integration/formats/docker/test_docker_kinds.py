@@ -35,6 +35,24 @@ def test_only_runnable_images_are_due_and_need_known_contents(admin):
     image_kinds.check(admin)
 
 
+def test_pages_and_scans_agree_on_the_platforms_of_an_index(admin):
+    make_repo(admin, "d")
+    first = push(admin, "d/app", None) | {"platform": {"os": "linux", "architecture": "amd64"}}
+    about = {"vnd.docker.reference.type": "attestation-manifest",
+             "vnd.docker.reference.digest": first["digest"]}
+    disguised = push(admin, "d/app", None, build="disguised") | {
+        "annotations": about, "platform": {"os": "linux", "architecture": "arm64", "variant": "v8"}}
+    unmarked = push(admin, "d/app", None, layer="application/vnd.in-toto+json") | {
+        "platform": {"os": "unknown", "architecture": "unknown"}}
+    image_kinds.push_index(admin, "d/app", [first, disguised, unmarked])
+    platforms = ["linux/amd64", "linux/arm64/v8"]
+
+    page = admin.must("GET", "/repositories/d/packages/app")
+    assert [platform["platform"] for platform in page["images"][0]["platforms"]] == platforms
+    wait_until("both platforms are due", lambda: platforms == sorted(
+        item["platform"] or "" for item in admin.must("GET", "/scans/due")["items"]))
+
+
 @pytest.mark.long
 def test_lists_and_pages_show_tags_with_their_kinds(admin, cli):
     make_repo(admin, "d")
