@@ -12,7 +12,6 @@
 #include "pantera/base/url_mask.h"
 #include "pantera/base/text.h"
 #include "pantera/format/pattern_warning.h"
-#include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/draft.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/repositories/settings.h"
@@ -199,10 +198,6 @@ void advise_repository(struct http_request *req, const json_t *repo)
         age_advise(req, i + 1, rule, "older_than");
         age_advise(req, i + 1, rule, "unused_for");
     }
-    json_t *warnings = json_in(&req->arena, json_array());
-    retention_patterns_check(worker_of(req)->reader, &req->arena, req->params[0], json_get_text(repo, "type"),
-                             json_object_get(repo, "retention"), warnings);
-    reply_warn_each(req, warnings);
     json_array_foreach (json_object_get(repo, "remotes"), i, remote)
         if (url_has_credentials(json_get_text(remote, "url")))
             reply_warn(req,

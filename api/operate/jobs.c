@@ -6,12 +6,14 @@
 
 #include "api/internal.h"
 #include "api/operate/takeover.h"
+#include "api/repositories/repositories.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/blob.h"
 #include "pantera/cluster/outbox.h"
 #include "pantera/http/tether.h"
 #include "pantera/jobs/backups.h"
+#include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/job.h"
 #include "pantera/meta/repositories/alias.h"
@@ -212,6 +214,17 @@ void relocate_post(struct http_request *req)
 void retention_post(struct http_request *req)
 {
     job_start(req, "retention", json_object());
+}
+
+void retention_repository_post(struct http_request *req)
+{
+    struct repository_row row;
+
+    if (!api_repository(req, req->params[0], &row))
+        return;
+    if (!retention_of(worker_of(req)->reader, &req->arena, row.name))
+        reply_warn(req, "repository '%s' has no retention rules", row.name);
+    job_start(req, "retention", json_pack("{s:s}", "only_repository", row.name));
 }
 
 struct listing {

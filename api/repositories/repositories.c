@@ -182,6 +182,7 @@ struct put {
     const char *based_on; /* for PATCH: the stored configuration that it changes */
     int64_t id;
     const json_t *repo; /* in the body, which lives as long as the request */
+    json_t *args;       /* of repo.put */
 };
 
 /* After saving, tries to reach the remotes, so that the administrator sees warnings now and not
@@ -247,6 +248,13 @@ static enum err type_change_check(struct http_request *req, const char *type, st
     return hosting_check_name_release(req, row.name, why);
 }
 
+static void put_propose(struct http_request *req)
+{
+    const struct put *put = req->context;
+
+    api_propose(req, "repo.put", json_incref(put->args), reviewed);
+}
+
 static void put_body(struct http_request *req, json_t *body)
 {
     struct put *put = req->context;
@@ -273,7 +281,8 @@ static void put_body(struct http_request *req, json_t *body)
                      "expect", put->expect);
     if (put->based_on)
         json_object_set_new(args, "based_on", json_string(put->based_on));
-    api_propose(req, "repo.put", args, reviewed);
+    put->args = json_in(&req->arena, args);
+    advise_retention(req, put->repo, put_propose);
 }
 
 /* The needed permission depends on whether the repository exists. `expect` tells the operation what

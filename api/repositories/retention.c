@@ -9,7 +9,6 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/jobs.h"
 #include "pantera/jobs/retention_preview.h"
 #include "pantera/meta/artifacts/deleted.h"
 #include "pantera/meta/artifacts/retention.h"
@@ -36,7 +35,7 @@ static void on_preview(struct http_request *req, enum err e, const struct why *w
         reply_fail(req, e, why);
         return;
     }
-    int since = job_kind_since("retention");
+    const int since = V0_8; /* the last release that made the same rules keep more */
     if (meta_reader_schema(worker_of(req)->reader) < since)
         json_array_append_new(
             page->warnings,

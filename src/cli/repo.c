@@ -185,23 +185,55 @@ static json_t *marked_pages(struct cli *cli, const char *path, json_t *rest, int
     return all;
 }
 
+static void file_rows_add(json_t *rows, const json_t *version, const json_t *paths)
+{
+    for (size_t i = 0; i < json_array_size(paths); i++)
+        json_array_append_new(
+            rows, json_pack("{s:s, s:s, s:O}", "package",
+                            json_get_text(version, json_object_get(version, "title") ? "title" : "package"),
+                            "version", json_get_text(version, "version"), "path", json_array_get(paths, i)));
+}
+
+/* Shows one row for each file of the versions in a preview. Takes `versions`. */
+static int retention_files_show(struct cli *cli, json_t *versions)
+{
+    json_t *rows = json_array(), *version;
+    size_t i;
+
+    json_array_foreach (versions, i, version) {
+        if (!json_object_get(version, "paths"))
+            json_object_set_new(version, "paths", json_pack("[s]", json_get_text(version, "path")));
+        file_rows_add(rows, version, json_object_get(version, "paths"));
+        file_rows_add(rows, version, json_object_get(version, "parts"));
+    }
+    json_decref(versions);
+    return cli_show(cli, rows,
+                    (const char *const[]){ "PACKAGE:package", "VERSION:version", "PATH:path", NULL });
+}
+
 int cli_retention_show(struct cli *cli, int argc, char **argv)
 {
-    static const char *const columns[] = { "PACKAGE:package", "VERSION:version",
-                                           "PATH:path",       "SIZE:size",
-                                           "CHANGED:changed", "DOWNLOADED:downloaded",
-                                           "REASON:reason",   NULL };
+    static const char *const columns[] = {
+        "PACKAGE:package",       "VERSION:version",     "PATH:path",   "SIZE:size",     "CHANGED:changed",
+        "DOWNLOADED:downloaded", "PUBLISHED:published", "FILES:files", "REASON:reason", NULL
+    };
     bool only_kept = cli_option(cli, "kept") != NULL;
     const char *rules = cli_option(cli, "rules");
     const char *path = arena_printf(&cli->arena, "%s/retention?kept=%s", path_of(cli, argv[0]),
                                     only_kept ? "all" : "spared");
     int code;
 
+    if (only_kept && cli_option(cli, "files")) {
+        cli_say("--files lists what would be deleted, so it cannot be combined with --kept");
+        return CLI_USAGE;
+    }
     if (rules)
         path = arena_printf(&cli->arena, "%s&rules=%s", path, cli_escape(cli, rules));
     json_t *kept = json_array(), *rest = json_in(&cli->arena, json_pack("{s:o}", "kept", kept));
     json_t *going = marked_pages(cli, path, rest, &code);
 
+    if (going && cli_option(cli, "files"))
+        return retention_files_show(cli, going);
     if (!cli->json) { /* an image's digest says more than the path of its tag */
         cli_rows_prefer(going, "digest", "path");
         cli_rows_prefer(kept, "digest", "path");
@@ -225,11 +257,17 @@ int cli_retention_show(struct cli *cli, int argc, char **argv)
 
 int cli_retention_run(struct cli *cli, int argc, char **argv)
 {
-    if (!cli_confirm_deletions(cli,
-                               "This deletes old versions from every repository that has retention rules.\n"
-                               "To see which ones, run `pantera retention show REPOSITORY`."))
+    const char *scope = argc ? arena_printf(&cli->arena, "the repository '%s'", argv[0])
+                             : "every repository that has retention rules";
+    const char *notice = arena_printf(&cli->arena,
+                                      "This deletes old versions from %s.\n"
+                                      "To see which ones, run `pantera retention show %s`.",
+                                      scope, argc ? argv[0] : "REPOSITORY");
+
+    if (!cli_confirm_deletions(cli, notice))
         return CLI_FAILED;
-    return cli_job_started(cli, "/retention", NULL);
+    return cli_job_started(cli, arena_printf(&cli->arena, "%s/retention", argc ? path_of(cli, argv[0]) : ""),
+                           NULL);
 }
 
 int cli_repo_deleted(struct cli *cli, int argc, char **argv)

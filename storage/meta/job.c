@@ -15,8 +15,11 @@
 
 #define ACTIVE "state IN ('waiting', 'running')"
 #define COLUMNS "id, kind, state, message, created_by, args, progress, created_ms, updated_ms"
-/* Backups of the metadata count on their own, so that their success does not hide failing full backups. */
-#define SERIES "iif(json_extract(args, '$.metadata_only'), 'metadata_' || kind, kind)"
+/* Backups of the metadata count on their own, so that their success does not hide failing full backups.
+ * So do the runs for one repository, which must not postpone the daily run either. */
+#define SERIES                                                                                               \
+    "iif(json_extract(args, '$.metadata_only'), 'metadata_' || kind, "                                       \
+    "iif(json_extract(args, '$.only_repository') IS NULL, kind, 'repository_' || kind))"
 
 enum { CLOCK_SKEW_MAX_MS = 5 * 60 * 1000 };
 
@@ -72,7 +75,7 @@ enum err job_get(struct meta_reader *r, struct arena *a, int64_t id, struct job_
 
 int64_t job_latest(struct meta_reader *r, const char *kind)
 {
-    struct sql *q = sql_read(r, "SELECT created_ms FROM job WHERE kind = ? ORDER BY id DESC LIMIT 1");
+    struct sql *q = sql_read(r, "SELECT created_ms FROM job WHERE " SERIES " = ? ORDER BY id DESC LIMIT 1");
     int64_t ms;
 
     sql_bind(q, "s", kind);

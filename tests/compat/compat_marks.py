@@ -68,7 +68,8 @@ KEY_PACKET = bytes.fromhex("c633040000000016092b06010401da470f01010740") + bytes
 PUBLIC_KEY = f"-----BEGIN PGP PUBLIC KEY BLOCK-----\n\n{base64.b64encode(KEY_PACKET).decode()}\n"
 REMOTE_VALUES = {"auth_host": "localhost", "refuses_unknown": True, "aws": True, "public_key": PUBLIC_KEY}
 RULE_VALUES = {"match": "*", "older_than": "90d", "unused_for": "30d", "keep_versions": 5, "prerelease": True,
-               "except": ["v*"], "packages": ["lib"], "versions": ["1.*"]}
+               "except": ["v*"], "packages": ["lib"], "versions": ["1.*"], "protect": False,
+               "untagged": True, "folders": "nightly/*"}
 LDAP = {
     "start-tls": False, "client-cert-file": "/missing.pem", "client-key-file": "/missing.key",
     "bind-dn": "cn=reader", "bind-password": "secret", "schema": "openldap", "user-base": "ou=people",
@@ -183,6 +184,7 @@ def written(address):
         ("setting", ["backup period", "backup storage"], "PUT", "/settings/backup",
          {"period": "1d", "storage": "backups"}),
         ("job", ["retention"], "POST", "/retention"),
+        ("argument", ["job.start args.only_repository"], "POST", "/repositories/target/retention"),
         ("job", ["relocate"], "POST", "/repositories/target/relocate", {"storage": "second"}),
         ("argument", ["* only_new"], "PUT", "/storages/once", s3, {"If-None-Match": "*"}),
         ("argument", ["user.put enabled"], "PUT", "/users/idle", {"pass": PASSWORD, "enabled": False}),

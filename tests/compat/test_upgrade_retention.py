@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the first runs of retention keep after an upgrade from 0.4.0."""
+"""What the first runs of retention keep after an upgrade."""
 import contextlib
+import itertools
+import random
 import sqlite3
 
 import pytest
@@ -9,6 +11,7 @@ from backups import wait_job
 from fake_clock import backdate, stopped_replica
 from oci import make_group, make_repo, push_blob, push_image
 from pantera import wait_until
+from retention_site import import_aged
 from upgrades import TODAY, replace, run_release, wait_state
 
 
@@ -102,3 +105,83 @@ def test_the_daily_run_leaves_a_day_to_read_the_preview(make_node):
         db.execute("UPDATE counter SET value = value - 86400000 WHERE name = 'retention_upgraded_ms'")
     run_daily(node)
     assert not select(node, "SELECT path FROM artifact")
+
+
+LIMITS = ({"keep_versions": 1}, {"keep_versions": 3}, {"older_than": "5d"}, {"older_than": "30d"})
+SCOPES = {"file": ({}, {"match": "*.zip"}, {"match": "*-debug.zip"}, {"except": ["*-3.zip"]}),
+          "docker": ({}, {"versions": ["[1-4]"]}, {"except": ["2"]})}
+
+
+def fill_at_random(admin, repo, kind):
+    """Moved tags, and versions with late, replaced and imported files."""
+    chance, written = random.Random(repo), set()
+    for step in range(16):
+        version = chance.randint(1, 7)
+        path = f"tool/{version}/tool-{version}{chance.choice(('.zip', '-debug.zip', '.sbom'))}"
+        if kind == "docker":
+            push_image(admin, f"{repo}/app", str(version), b"%d" % step)
+        elif path in written or chance.random() < 0.4:
+            admin.put(f"/{repo}/{path}", b"%d" % step)
+        else:
+            import_aged(admin, repo, path, chance.choice((None, 50, 60 + step, 90 - step)))
+        written.add(path)
+
+
+def previewed(node, repos):
+    admin = node.admin()
+    return {(repo, path) for repo in repos
+            for row in admin.must("GET", f"/repositories/{repo}/retention")["items"]
+            for path in (row["path"], *row.get("parts", ()))}
+
+
+def test_saved_rules_delete_no_more_than_in_0_7(make_node):
+    node = make_node({"gc": {"interval": "100ms"}}, start=False)
+    run_release(node, "0.7.0")
+    admin, rules = node.start().admin(), {}
+    for kind, scopes in SCOPES.items():
+        for number, (scope, limit) in enumerate(itertools.product(scopes, LIMITS)):
+            repo = f"{kind}{number}"
+            rules[repo] = scope | limit
+            admin.must("PUT", f"/repositories/{repo}",
+                       {"repo": {"type": kind, "storage": "default", "retention": [rules[repo]]}})
+            fill_at_random(admin, repo, kind)
+    wait_until("the cluster's time", lambda: "settled_ms" in select(node, "SELECT name FROM counter"))
+    backdate(node, 10)
+    before = previewed(node, rules)
+
+    replace(node, TODAY, hold=True)
+    after = previewed(node, rules)
+    assert after < before
+    assert {repo for repo, _ in before - after if repo.startswith("docker")} == set()
+    replace(node, TODAY)
+    admin = node.admin()
+    wait_state(admin, "done")
+
+    def save(repo, *new_rules):
+        admin.must("PATCH", f"/repositories/{repo}", {"repo": {"retention": new_rules}})
+
+    for repo, rule in rules.items():
+        save(repo, {"protect": True, "versions": ["99"]}, rule)
+    assert previewed(node, rules) == after
+    for repo, rule in rules.items():  # A changed rule uses the original dates.
+        save(repo, rule | {"packages": ["*"]})
+    assert previewed(node, rules) - before
+
+
+def test_a_saved_rule_still_skips_the_imported_files_that_0_7_only_previewed(make_node):
+    node = make_node({"gc": {"interval": "100ms"}}, start=False)
+    run_release(node, "0.7.0")
+    node.start().admin().put_repo("files")
+    import_aged(node.admin(), "files", "old.sh", 50)
+    wait_until("the cluster's time", lambda: "settled_ms" in select(node, "SELECT name FROM counter"))
+    left_by_run(node)  # Now the daily run is not due.
+    backdate(node, 10)
+    node.admin().must("PATCH", "/repositories/files", {"repo": {"retention": [{"older_than": "5d"}]}})
+    assert previewed(node, ["files"]) and left_by_run(node) == {"old.sh"}
+
+    replace(node, TODAY)
+    wait_state(node.admin(), "done")
+    assert not previewed(node, ["files"]) and left_by_run(node) == {"old.sh"}
+    for rules in ([], [{"older_than": "5d"}]):
+        node.admin().must("PATCH", "/repositories/files", {"repo": {"retention": rules}})
+    assert left_by_run(node) == set()

@@ -1,8 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """Retention rules select and except packages and versions by the names that the CLI shows."""
-import json
-from urllib.parse import quote
-
 import pytest
 
 from retention_site import KINDS, running_site_fixture, site_fixture
@@ -11,7 +8,7 @@ __all__ = ["running_site_fixture", "site_fixture"]
 
 
 def preview(site, **keys):
-    return site.show(f"?rules={quote(json.dumps([{'keep_versions': 1, **keys}]))}")
+    return site.preview({"keep_versions": 1, **keys})
 
 
 def selected(site, **keys):
@@ -35,6 +32,17 @@ def test_names_from_the_package_list_select_and_protect(site, kind):
     assert selected(site, **{"except": [title]}) == everything - {oldest, middle}
     for sign in ("@", ":", "==", " "):
         assert selected(site, **{"except": [title + sign + oldest[1]]}) == everything - {oldest}, sign
+
+    protecting = [{"keep_versions": 1}, {"protect": True, "packages": [title], "versions": [oldest[1]]}]
+    page = site.preview(*protecting)
+    assert {(row["package"], row["version"]) for row in page["items"]} == everything - {oldest}
+    assert page["warnings"] == []
+    for key, pattern in (("packages", title), ("versions", oldest[1]), ("except", f"{title}@{oldest[1]}")):
+        (warning,) = preview(site, **{key: [pattern, "^1.0"]})["warnings"]
+        assert f'"^1.0" in {key} matches nothing in this repository' in warning
+    for row in preview(site)["items"]:
+        for path in row.get("paths", [row["path"]]):
+            assert selected(site, **{"except": [path]}) == everything - {(row["package"], row["version"])}
 
 
 @pytest.mark.parametrize(("name", "package", "pattern"), [
@@ -66,13 +74,7 @@ def test_a_tag_pattern_does_not_match_the_name_of_an_image(site):
     site.create("docker")
     site.publish("v1", "li-1", "li-2")
     assert selected(site, match="li*") == {("lib", "li-1")}
-    assert "matches only tags" in preview(site, match="li*")["warnings"][0]
-
-
-@pytest.mark.parametrize("key", ["packages", "versions", "except"])
-def test_a_range_gets_a_warning(site, key):
-    site.create("npm")
-    assert "is matched as text" in preview(site, **{key: ["^1.0"]})["warnings"][0]
+    assert "matches nothing" in preview(site, match="lib*")["warnings"][0]
 
 
 @pytest.mark.parametrize("value", [[], [""], [1], {}])

@@ -211,6 +211,14 @@ def _(s):
     refused_while_one_runs(s, "/retention")
 
 
+@case("POST /repositories/:name/retention", "202, 404, 409 while it runs")
+def _(s):
+    path = f"/repositories/{s.repo(retention=[{'keep_versions': 1}])}/retention"
+    start(s, path, None)
+    refused_while_one_runs(s, path)
+    s.expect(404, "POST", f"/repositories/{s.name('repo')}/retention")
+
+
 @case("GET /repositories/:name/retention", "200, 400, 404")
 def _(s):
     repo = s.repo(retention=[{"match": "old/*", "older_than": "1d"}])

@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """One node for a file of retention tests, on which what a test publishes can be made old afterwards."""
 import contextlib
+import json
 import os
 import sqlite3
 import time
+import uuid
 from pathlib import Path
+from urllib.parse import quote
 
 import pytest
 
@@ -14,6 +17,21 @@ from fake_clock import backdate
 from pantera import Node, wait_until
 
 KINDS = {kind.name: kind for kind in FORMATS}
+STARTED_MS = time.time_ns() // 1_000_000
+
+
+def import_headers(kind, created_ms=None):
+    """What `pantera migrate` sends with a file or a tag."""
+    headers = {"X-Pantera-Repo-Type": kind, "X-Pantera-Idempotency-Key": str(uuid.uuid4()),
+               "X-Pantera-Artifact-Origin": "https://old.example"}
+    return headers | ({"X-Pantera-Artifact-Created": str(created_ms)} if created_ms else {})
+
+
+def import_aged(client, repo, path, days):
+    """Imports a generic file. `days` is its age at the source, or None if that is unknown."""
+    created_ms = None if days is None else STARTED_MS - days * 86_400_000
+    response = client.repo("PUT", f"/.import/{repo}/{path}", b"x", import_headers("file", created_ms))
+    assert response.status == 201, response
 
 
 class Site:
@@ -74,6 +92,9 @@ class Site:
 
     def show(self, query=""):
         return self.client.must("GET", f"/repositories/{self.repo}/retention{query}")
+
+    def preview(self, *rules, kept="spared"):
+        return self.show(f"?kept={kept}&rules={quote(json.dumps(rules))}")
 
     def spared(self):
         return {row["version"]: row["reason"] for row in self.show()["kept"]}

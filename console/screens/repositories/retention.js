@@ -23,16 +23,31 @@ const RULE_FIELDS = [
     none: t('rule.any version'),
     textOf: (/** @type {string} */ value) => (value === 'true' ? t('rule.prereleases') : t('rule.releases')),
   },
+  {
+    name: 'untagged',
+    type: 'switch',
+    none: t('rule.any version'),
+    textOf: (/** @type {string} */ value) => (value === 'true' ? t('rule.untagged') : t('rule.tagged')),
+  },
   {name: 'packages', type: 'list', hint: t('rule.packages example')},
   {name: 'versions', type: 'list', hint: t('rule.versions example')},
   {name: 'match', type: 'text', hint: t('rule.match example')},
+  {name: 'folders', type: 'text', hint: t('rule.folders example')},
   {name: 'except', type: 'list', hint: t('rule.except example')},
+  {name: 'protect', type: 'switch', default: false, hint: t('rule.protect hint')},
 ];
+
+/** @type {(version: Json) => Content} */
+function filesCell({path, paths = [path], parts = []}) {
+  const all = [...paths, ...parts];
+  return h('details', null, h('summary', null, number(all.length)), all.map((each) => h('div', null, each)));
+}
 
 /** @type {import('../../ui/table.js').Column[]} */
 const COLUMNS = [
   {title: t('field.package'), cell: (v) => v.title ?? v.package},
   {title: t('field.version'), cell: (v) => v.build ?? v.version},
+  {title: t('files'), cell: filesCell},
   {title: t('changed'), minor: true, cell: (v) => time(v.changed)},
   {title: t('size'), numeric: true, cell: (v) => size(v.size)},
 ];

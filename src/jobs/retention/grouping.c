@@ -4,7 +4,6 @@
 
 #include "pantera/base/json.h"
 #include "pantera/meta/artifacts/completion.h"
-#include "pantera/meta/policy/notation.h"
 #include "src/jobs/retention/trial.h"
 
 static int64_t later(int64_t a, int64_t b)
@@ -12,16 +11,25 @@ static int64_t later(int64_t a, int64_t b)
     return a > b ? a : b;
 }
 
-/* A Conan revision has the maturity of its recipe's version. */
-static enum maturity maturity_of(const struct trial *t, const struct retention_file *file)
+static void activity_add(struct retention_facts *facts, const struct retention_file *f)
 {
-    const char *type = t->judge->rules->type;
-    struct written named =
-        package_of_file(t->arena, type, file->path, (struct written){ t->package, file->version });
+    facts->changed_ms = later(facts->changed_ms, f->changed_ms);
+    facts->original_ms = later(facts->original_ms, f->original_ms ? f->original_ms : f->changed_ms);
+    facts->downloaded_ms = later(facts->downloaded_ms, f->downloaded_ms);
+}
 
-    if (file_identify(t->arena, type, file->path).is_prerelease) /* also the snapshot of a branch */
-        return MATURITY_PRERELEASE;
-    return version_maturity(package_rules(t->arena, type, named.name), named.versions ? named.versions : "");
+void verdict_dates_add(struct verdict *v, const struct retention_file *own_file)
+{
+    int64_t changed_ms = own_file->original_ms ? own_file->original_ms : own_file->order_ms;
+
+    if (v->facts.own_count++ == 0 || own_file->created_ms < v->dates[DATE_PUBLISHED]) {
+        v->dates[DATE_PUBLISHED] = own_file->created_ms;
+        v->is_undated = own_file->is_undated;
+    }
+    v->dates[DATE_COMPLETED] = later(v->dates[DATE_COMPLETED], own_file->created_ms);
+    v->dates[DATE_CHANGED] = later(v->dates[DATE_CHANGED], changed_ms);
+    v->dates[DATE_ARRIVED] = later(v->dates[DATE_ARRIVED], own_file->order_ms);
+    activity_add(&v->facts, own_file);
 }
 
 static struct verdict *verdict_add(struct trial *t, const struct retention_file *first, const char *build)
@@ -31,13 +39,9 @@ static struct verdict *verdict_add(struct trial *t, const struct retention_file 
     *v = (struct verdict){ .package = t->package,
                            .version = first->version,
                            .build = build,
-                           .facts.path = first->path,
+                           .series = first->folder,
+                           .facts = retention_file_facts(t->arena, t->judge->rules->type, first),
                            .serial = t->serial };
-    v->facts.package = t->package;
-    v->facts.sha256 = first->sha256;
-    v->facts.versions = &first->version;
-    v->facts.version_count = *first->version != 0;
-    v->facts.maturity = maturity_of(t, first);
     v->facts.newer = arena_alloc(t->arena, (t->judge->rules->count + 1) * sizeof *v->facts.newer);
     return v;
 }
@@ -47,21 +51,20 @@ static void file_add(struct trial *t, struct verdict *v, const struct retention_
     v->files = arena_grow(t->arena, v->files, v->file_count, sizeof(const struct retention_file *));
     v->files[v->file_count++] = f;
     v->bytes += f->size;
-    v->facts.changed_ms = later(v->facts.changed_ms, f->changed_ms);
-    v->facts.downloaded_ms = later(v->facts.downloaded_ms, f->downloaded_ms);
+    v->facts.files = v->files;
+    v->facts.file_count = v->file_count;
+    activity_add(&v->facts, f);
 }
 
 static void own_file_add(struct trial *t, struct verdict *v, const struct retention_file *f)
 {
     const struct retention *rules = t->judge->rules;
 
-    if (v->own_count == 0 || v->incomplete)
+    if (v->facts.own_count == 0 || v->incomplete)
         v->incomplete =
             !release_is_complete(t->judge->job->worker.reader, rules->repo_id, rules->type, f->path);
     file_add(t, v, f);
-    v->own_count++;
-    v->created_ms = later(v->created_ms, f->created_ms);
-    v->version_change_ms = later(v->version_change_ms, f->order_ms);
+    verdict_dates_add(v, f);
     if (strcmp(f->path, v->facts.path) < 0)
         v->facts.path = f->path;
 }
@@ -71,7 +74,7 @@ static void roles_apply(struct trial *t, struct verdict *v)
 {
     bool companion = true;
 
-    for (unsigned i = 0; i < v->own_count; i++) {
+    for (unsigned i = 0; i < v->facts.own_count; i++) {
         struct file_identity role = judge_role_of(t->judge, t->arena, v->files[i]->path);
         unsigned count = 0;
         const struct retention_file *derived = role.derived
@@ -107,6 +110,16 @@ static void folder_join(struct trial *t, struct verdict *v)
     }
 }
 
+/* A rule counts only the versions that it could delete, so that test builds and releases do not displace each other. */
+static void counting_rules_find(const struct retention *rules, struct verdict *v)
+{
+    if (v->belongs_to || v->incomplete || retention_protector(rules, &v->facts))
+        return;
+    for (unsigned k = 0; k < rules->count; k++)
+        v->counts_for[k] =
+            rules->rules[k].keep_versions && retention_rule_matches(&rules->rules[k], &v->facts);
+}
+
 void trial_collect_versions(struct trial *t)
 {
     unsigned count;
@@ -123,6 +136,7 @@ void trial_collect_versions(struct trial *t)
     for (unsigned i = 0; i < t->all.count; i++) {
         roles_apply(t, &t->all.list[i]);
         folder_join(t, &t->all.list[i]);
+        counting_rules_find(t->judge->rules, &t->all.list[i]);
     }
 }
 
@@ -131,8 +145,9 @@ void trial_collect_builds(struct trial *t, struct verdict version)
 {
     const struct judge *j = t->judge;
     json_t *places = json_in(t->arena, json_object());
+    unsigned first = t->all.count;
 
-    for (unsigned i = 0; i < version.own_count; i++) {
+    for (unsigned i = 0; i < version.facts.own_count; i++) {
         const struct file_identity role = judge_role_of(t->judge, t->arena, version.files[i]->path);
         const char *build = role.build;
         if (!build)
@@ -146,4 +161,6 @@ void trial_collect_builds(struct trial *t, struct verdict version)
         v->arrived_ms = build_arrival_ms(j->job->worker.reader, j->rules->repo_id, role.release_prefix);
         v->built_ms = role.built_ms < v->arrived_ms ? role.built_ms : v->arrived_ms;
     }
+    for (unsigned i = first; i < t->all.count; i++)
+        counting_rules_find(j->rules, &t->all.list[i]);
 }

@@ -161,7 +161,7 @@ bool trial_is_blocked(const struct trial *t, const struct verdict *v)
     blocks_of(reader, type_family(t->arena, type), package_key(t->arena, type, t->package), block_probe_take,
               &probe);
     probe.version = NULL;
-    for (unsigned i = 0; !probe.found && i < v->own_count; i++)
+    for (unsigned i = 0; !probe.found && i < v->facts.own_count; i++)
         if (judge_file_get(t->judge, t->arena, v->files[i]->path, &row)) {
             hex_encode(row.digests.sha256, 32, hex);
             blocks_of(reader, BLOCK_DIGEST, hex, block_probe_take, &probe);

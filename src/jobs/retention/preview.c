@@ -67,9 +67,18 @@ static void image_facts_add(const struct judge *j, struct arena *a, const struct
         json_string(manifest_facts_get(reader, a, j->rules->repo_id, v->package, v->version).kind));
 }
 
+static json_t *paths_json(const struct verdict *v)
+{
+    json_t *paths = json_array();
+
+    for (unsigned i = 0; i < v->file_count; i++)
+        json_array_append_new(paths, json_string(v->files[i]->path));
+    return paths;
+}
+
 static json_t *verdict_json(const struct judge *j, struct arena *a, const struct verdict *v)
 {
-    char changed[32], downloaded[32];
+    char published[32], changed[32], downloaded[32];
     json_t *item = json_pack(
         "{s:s, s:s, s:s*, s:s, s:I, s:I, s:s, s:s?, s:s}", "package", v->package, "version", v->version,
         "build", v->build, "path", v->facts.path, "files", (json_int_t)v->file_count, "size",
@@ -79,6 +88,11 @@ static json_t *verdict_json(const struct judge *j, struct arena *a, const struct
 
     const char *name = package_listed_name(j->rules->type, v->facts.path, v->package, v->version);
     json_object_set_new(item, "title", json_string(package_title(a, j->rules->type, name, v->facts.path)));
+    if (v->dates[DATE_PUBLISHED] && !v->is_undated)
+        json_object_set_new(item, "published",
+                            json_string(clock_rfc3339(v->dates[DATE_PUBLISHED], published)));
+    if (v->goes && v->file_count > 1)
+        json_object_set_new(item, "paths", paths_json(v));
     if (judge_has_parts(j))
         image_facts_add(j, a, v, item);
     return item;
@@ -150,6 +164,44 @@ static void leftovers_add(struct preview *p, struct arena *a, struct parts_plan 
     }
 }
 
+static const char *untagged_reason(const struct judge *j, const struct part_node *node)
+{
+    if (retention_excepts_digest(j->rules, node->part.sha256))
+        return "a rule excepts its digest";
+    if (!node->part.rested)
+        return "pushed or pulled within the last day";
+    if (node->part.objection)
+        return node->part.objection;
+    if (node->lacks_subject)
+        return "it may belong to an image in another repository";
+    return "a manifest that is kept refers to it, or is one of its platforms";
+}
+
+/* Lists the images without a tag that stay. A plan without work is empty, so this may read the manifests. */
+static void untagged_add(struct preview *p, struct arena *a, const struct parts_plan *plan)
+{
+    struct parts_plan graph = *plan;
+    struct why why = { "" };
+
+    if (graph.count == 0) {
+        parts_graph_list(&graph, NULL);
+        if (parts_graph_link(&graph, &why) != OK) {
+            json_array_append_new(
+                p->page.warnings,
+                json_sprintf("cannot list the untagged images of '%s': %s", plan->package, why.text));
+            return;
+        }
+    }
+    for (const struct part_node *node = graph.nodes; node < graph.nodes + graph.count; node++) {
+        bool is_image = !node->part.hidden && !node->part.version && !node->is_owned && !node->subject;
+        if (!is_image || node->is_gone || node->need || parts_plan_deletes(plan, node->part.path))
+            continue;
+        const char *reason = arena_printf(a, "untagged: %s", untagged_reason(plan->judge, node));
+        struct verdict v = part_verdict(a, plan, &node->part, reason);
+        list_add(&p->kept, a, verdict_json(plan->judge, a, &v));
+    }
+}
+
 static void package_add(struct preview *p, struct judge *judge, const char *package)
 {
     struct verdicts all;
@@ -171,6 +223,8 @@ static void package_add(struct preview *p, struct judge *judge, const char *pack
     }
     leftovers_add(p, &a, &plan);
     freed_note_package(&p->freed, &all, &plan);
+    if (p->all_kept && plan.listed_count > 0)
+        untagged_add(p, &a, &plan);
     arena_release(&a);
 }
 
@@ -187,7 +241,8 @@ static void page_fill(struct preview *p)
         return;
     for (unsigned i = 0; i < rules->warning_count; i++)
         json_array_append_new(p->page.warnings, json_string(rules->warnings[i]));
-    retention_patterns_check(reader, a, rules->repo, rules->type, rules->given, p->page.warnings);
+    if (!*p->after)
+        retention_advise(reader, a, rules->repo, rules->type, rules->given, p->page.warnings);
     const char **names = arena_alloc(a, PAGE_PACKAGES * sizeof *names);
     unsigned count = retention_packages(reader, a, rules, p->after, PAGE_PACKAGES, names);
     judge_init(&judge, &p->job, rules, time_settled(reader));

@@ -1,71 +1,73 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Counts the newer versions of each version, for `keep_versions` (trial.h). */
+/* Counts the newer versions of each version, for `keep_versions` (trial.h).
+ *
+ * A version's date is that of its first publication, and the newest ones by that date always stay. But a tag can
+ * move, and a snapshot gets new builds, so the versions that changed last stay too: each order gives a count,
+ * and the lowest one is used.
+ *
+ * A version is not surely newer than another if it has the same date, or was imported without one. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "src/jobs/retention/trial.h"
 
-static int newest_first(const struct verdict *a, int64_t a_ms, const struct verdict *b, int64_t b_ms)
+static int by_date(const void *left, const void *right, void *which)
 {
-    int order = strcmp(a->files[0]->folder, b->files[0]->folder);
+    const struct verdict *a = left, *b = right;
+    enum version_date date = *(enum version_date *)which;
+    int order = strcmp(a->series, b->series);
 
     if (order)
         return order;
-    return a_ms == b_ms ? strcmp(b->version, a->version) : (a_ms < b_ms) - (a_ms > b_ms);
+    if (a->dates[date] != b->dates[date])
+        return a->dates[date] < b->dates[date] ? 1 : -1;
+    return strcmp(b->version, a->version);
 }
 
-static int by_change(const void *left, const void *right)
+static void lower_to(int64_t *count, int64_t limit)
 {
-    const struct verdict *a = left, *b = right;
-
-    return newest_first(a, a->version_change_ms, b, b->version_change_ms);
+    if (limit < *count)
+        *count = limit;
 }
 
-static int by_publication(const void *left, const void *right)
+/* The list is sorted by `date`. */
+static void newer_count(struct verdicts *all, enum version_date date, unsigned rule)
 {
-    const struct verdict *a = left, *b = right;
+    int64_t newer = 0, dated = 0, surely_newer = 0;
 
-    return newest_first(a, a->created_ms, b, b->created_ms);
-}
-
-/* Sorts the versions, and lowers each one's numbers of newer versions to what this order gives. A rule counts
- * only the versions that it matches, so that test builds do not displace releases. */
-static void rank_by(const struct retention *rules, struct verdicts *all,
-                    int (*order)(const void *, const void *))
-{
-    int64_t newer[RETENTION_RULES] = { 0 };
-
-    qsort(all->list, all->count, sizeof *all->list, order);
-    for (unsigned i = 0; i < all->count; i++) {
-        struct verdict *v = &all->list[i];
-        if (i && strcmp(v->files[0]->folder, v[-1].files[0]->folder) != 0)
-            memset(newer, 0, sizeof newer);
-        if (v->belongs_to)
-            continue;
-        for (unsigned k = 0; k < rules->count; k++) {
-            if (newer[k] < v->facts.newer[k])
-                v->facts.newer[k] = newer[k];
-            if (!v->incomplete && retention_rule_matches(&rules->rules[k], &v->facts))
-                newer[k]++;
-        }
+    for (struct verdict *v = all->list; v < all->list + all->count; v++) {
+        if (v == all->list || strcmp(v->series, v[-1].series) != 0)
+            newer = dated = surely_newer = 0;
+        else if (v->dates[date] != v[-1].dates[date])
+            surely_newer = dated;
+        lower_to(&v->facts.newer[rule], newer);
+        lower_to(&v->facts.surely_newer[rule], surely_newer);
+        newer += v->counts_for[rule];
+        dated += v->counts_for[rule] && !v->is_undated;
     }
 }
 
-static void ranks_reset(const struct retention *rules, struct verdicts *all)
+static int64_t *counts_new(struct arena *a, const struct retention *rules, int64_t value)
 {
-    for (unsigned i = 0; i < all->count; i++)
-        for (unsigned k = 0; k < rules->count; k++)
-            all->list[i].facts.newer[k] = all->list[i].belongs_to ? 0 : INT64_MAX;
+    int64_t *counts = arena_alloc(a, (rules->count + 1) * sizeof *counts);
+
+    for (unsigned k = 0; k < rules->count; k++)
+        counts[k] = value;
+    return counts;
 }
 
-/* Counts the newer versions of each version, for `keep_versions`. The order of publication can differ from
- * that of the last change: an import keeps the original date, and a tag can move. The lower of the two
- * counts is used, so a version stays if it is recent in either order. Companions get 0. */
-void rank_versions(const struct retention *rules, struct verdicts *all)
+void rank_versions(struct arena *a, const struct retention *rules, struct verdicts *all)
 {
-    ranks_reset(rules, all);
-    rank_by(rules, all, by_change);
-    rank_by(rules, all, by_publication);
+    for (struct verdict *v = all->list; v < all->list + all->count; v++) {
+        v->facts.newer = counts_new(a, rules, v->belongs_to ? 0 : INT64_MAX);
+        v->facts.surely_newer = counts_new(a, rules, INT64_MAX);
+    }
+    for (enum version_date date = 0; date < VERSION_DATES; date++) {
+        qsort_r(all->list, all->count, sizeof *all->list, by_date, &date);
+        for (unsigned k = 0; k < rules->count; k++)
+            if (date != DATE_ARRIVED || !rules->rules[k].uses_original_dates)
+                newer_count(all, date, k);
+    }
 }
 
 static int by_build(const void *left, const void *right)
@@ -77,8 +79,11 @@ static int by_build(const void *left, const void *right)
     return strverscmp(b->build, a->build);
 }
 
+/* Builds have a timestamp and a number in their names, so their order is always known. */
 void rank_builds(const struct retention *rules, struct verdicts *all)
 {
-    ranks_reset(rules, all);
-    rank_by(rules, all, by_build);
+    qsort(all->list, all->count, sizeof *all->list, by_build);
+    for (struct verdict *v = all->list + 1; v < all->list + all->count; v++)
+        for (unsigned k = 0; k < rules->count; k++)
+            v->facts.newer[k] = v[-1].facts.newer[k] + v[-1].counts_for[k];
 }

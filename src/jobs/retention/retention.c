@@ -220,9 +220,16 @@ enum err job_retention(struct job *j, struct why *why)
 {
     struct run r = { .job = j, .now_ms = time_settled(j->worker.reader) };
     struct repositories all = { .arena = &j->arena };
+    const char *only = json_string_value(json_object_get(j->args, "only_repository"));
+    struct repository_row row;
     enum err e = OK;
 
-    repository_each(j->worker.reader, NULL, NULL, repository_add, &all);
+    if (only && repository_get(j->worker.reader, &j->arena, only, &row) != OK)
+        return fail(why, ERR_NOT_FOUND, "repository '%s' no longer exists", only);
+    if (only)
+        repository_add(row.name, row.type, &all);
+    else
+        repository_each(j->worker.reader, NULL, NULL, repository_add, &all);
     for (unsigned i = 0; i < all.count && !e; i++) {
         struct arena a;
         unsigned failed = r.failed;

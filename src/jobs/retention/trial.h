@@ -22,13 +22,18 @@ struct trial {
 void trial_spare(struct trial *t, struct verdict *v, const char *reason);
 void trial_spare_in_doubt(struct trial *t, struct verdict *v); /* because a file cannot be read */
 
-/* --- grouping.c: these append to t->all --- */
+/* --- grouping.c --- */
+void verdict_dates_add(struct verdict *v, const struct retention_file *own_file); /* and counts the file */
+/* These two append to t->all. */
 void trial_collect_versions(struct trial *t);
 void trial_collect_builds(struct trial *t, struct verdict version);
 
 /* --- ranks.c: these sort the list, newest first, and count the newer entries of each --- */
-void rank_versions(const struct retention *rules, struct verdicts *all);
+void rank_versions(struct arena *a, const struct retention *rules, struct verdicts *all);
 void rank_builds(const struct retention *rules, struct verdicts *all);
+
+/* --- folders.c --- */
+void trial_find_folders(struct trial *t, struct verdict *v); /* sets v->facts.folders */
 
 /* --- latest.c --- */
 void trial_spare_named(struct trial *t);  /* also reads t->releases */

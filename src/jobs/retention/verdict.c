@@ -40,8 +40,14 @@ static void rules_apply(struct trial *t, struct verdict *v)
     const struct retention_rule *rule = retention_rule_for(j->rules, &v->facts, j->now_ms);
 
     v->goes = rule != NULL;
-    v->reason = rule ? retention_reason(t->arena, rule)
-                     : retention_objection(t->arena, j->rules, &v->facts, j->now_ms);
+    if (rule) {
+        v->reason = retention_reason(t->arena, rule);
+        return;
+    }
+    v->reason = retention_reprieve(t->arena, j->rules, &v->facts, j->now_ms);
+    v->spared = v->reason != NULL;
+    if (!v->spared)
+        v->reason = retention_objection(t->arena, j->rules, &v->facts, j->now_ms);
 }
 
 /* Call it for the newest version or build first. `taken` has the names of the newer ones. */
@@ -49,7 +55,7 @@ static void spare_by_role(struct trial *t, struct verdict *v, json_t *taken)
 {
     struct artifact_row row;
 
-    for (unsigned i = 0; i < v->own_count; i++) {
+    for (unsigned i = 0; i < v->facts.own_count; i++) {
         struct file_identity role = judge_role_of(t->judge, t->arena, v->files[i]->path);
         if (!role.alias || v->incomplete || (role.build && !v->build))
             continue;
@@ -101,7 +107,7 @@ static void spare_needed(struct trial *t, struct verdict *v)
 {
     const char *reason = NULL;
 
-    for (unsigned i = 0; v->goes && i < v->own_count; i++)
+    for (unsigned i = 0; v->goes && i < v->facts.own_count; i++)
         trial_spare(t, v, judge_need(t->judge, t->arena, v->files[i]->path));
     if (t->alone || !v->goes || !t->judge->model->linking)
         return;
@@ -164,8 +170,9 @@ static void trial_run(struct trial *t)
     unsigned versions = t->all.count;
     if (!versions)
         return;
-    rank_versions(t->judge->rules, &t->all);
+    rank_versions(t->arena, t->judge->rules, &t->all);
     for (unsigned i = 0; i < versions; i++) {
+        trial_find_folders(t, &t->all.list[i]);
         rules_apply(t, &t->all.list[i]);
         spare_by_role(t, &t->all.list[i], taken);
     }
@@ -228,7 +235,6 @@ static void arrival_note(const char *package, const struct retention_file *file,
 bool verdict_holds(struct judge *j, const struct verdict *v)
 {
     int64_t serial = retention_serial(j->job->worker.reader);
-    struct artifact_row row;
     struct arena a;
 
     if (serial != j->arrivals_serial)
@@ -238,7 +244,7 @@ bool verdict_holds(struct judge *j, const struct verdict *v)
     const json_t *arrival = json_object_get(j->arrivals, arrival_key(&a, v->package, v->files[0]));
     bool holds = v->build || json_integer_value(arrival) <= v->serial;
     for (unsigned i = 0; holds && i < v->file_count; i++)
-        holds = !judge_file_get(j, &a, v->files[i]->path, &row) || row.modified_ms == v->files[i]->changed_ms;
+        holds = !retention_file_has_changed(j->job->worker.reader, j->rules->repo_id, v->files[i]);
     arena_release(&a);
     return holds;
 }

@@ -16,20 +16,30 @@
 #include "pantera/registry/parts.h"
 #include "src/jobs/job.h"
 
+enum version_date {                 /* what ranks.c can sort by */
+                    DATE_ARRIVED,   /* the last write of one of its files to this repository */
+                    DATE_CHANGED,   /* the same, with imported files at their original dates */
+                    DATE_COMPLETED, /* the publication of its newest file */
+                    DATE_PUBLISHED, /* the publication of its earliest file */
+                    VERSION_DATES
+};
+
 struct verdict { /* about a version, or about one build of a version */
     const char *package, *version;
     const char *build;                   /* NULL: the whole version */
     const struct retention_file **files; /* in the order in which they are deleted */
     unsigned file_count;
-    int64_t bytes, created_ms;
+    int64_t bytes;
     struct retention_facts facts;
     bool goes;
     bool spared; /* it stays although a rule fits it */
     const char *reason;
     int64_t serial; /* retention_serial before its files were read */
     /* private */
-    unsigned own_count;        /* the files after these are derived from the version */
-    int64_t version_change_ms; /* the last order_ms of the version's own files */
+    const char *series; /* It is ranked among the versions with the same series. */
+    int64_t dates[VERSION_DATES];
+    bool is_undated;                  /* its earliest file was imported without a date */
+    bool counts_for[RETENTION_RULES]; /* the rules in which it displaces older versions */
     const char *belongs_to;
     int64_t arrived_ms; /* of a build */
     int64_t built_ms;   /* of a build: its timestamp, but not later than its arrival */
@@ -59,6 +69,7 @@ struct judge { /* of one repository */
     const char *store_name;
     json_t *doomed; /* {package: {path: true}}: what would go if no other package needed it */
     struct link_index *links;
+    struct folder_index *folders;
     json_t *arrivals; /* {version's key: serial of its newest file}, for the files since judge_init */
     int64_t arrivals_serial;
 };

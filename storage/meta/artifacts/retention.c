@@ -8,9 +8,8 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
-#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 #include "pantera/base/typed.h"
-#include "pantera/meta/artifacts/immutable.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/job.h"
 #include "pantera/meta/repositories/format.h"
@@ -70,6 +69,18 @@ static enum err match_check(const char *key, const json_t *match, struct why *wh
     return is_pattern(match) ? OK : fail_input(why, key, "match must be a pattern like \"*-SNAPSHOT/*\"");
 }
 
+/* Without a wildcard at its end, the pattern would make one version of what its author meant to thin out. */
+static enum err folders_check(const char *key, const json_t *folders, struct why *why)
+{
+    const char *pattern = json_string_value(folders);
+
+    if (is_pattern(folders) && *pattern != '/' && strpbrk(path_file_name(pattern), "*?["))
+        return OK;
+    return fail_input(why, key,
+                      "folders must be a pattern like \"nightly/*\", with a wildcard in its last part and no "
+                      "slash at either end");
+}
+
 #define IN_RULE(member) .place = FIELD_PLACE(struct retention_rule, member)
 static const struct field rule_keys[] = {
     { "match", FIELD_TEXT, V0_2, IN_RULE(match), .check = match_check },
@@ -80,6 +91,9 @@ static const struct field rule_keys[] = {
     { "except", FIELD_ANY, V0_6, IN_RULE(except), .check = except_check },
     { "packages", FIELD_LIST, V0_7, IN_RULE(packages), .check = packages_check },
     { "versions", FIELD_LIST, V0_7, IN_RULE(versions), .check = versions_check },
+    { "protect", FIELD_SWITCH, V0_8, IN_RULE(protects) },
+    { "untagged", FIELD_SWITCH, V0_8 },
+    { "folders", FIELD_TEXT, V0_8, IN_RULE(folders), .check = folders_check },
     { 0 },
 };
 static const struct fields rule_table = { rule_keys };
@@ -103,23 +117,49 @@ void retention_understand(struct arena *a, json_t *rules)
     }
 }
 
+static enum err combination_check(const json_t *rule, struct why *why)
+{
+    static const struct {
+        const char *key, *excluded[6];
+    } conflicts[] = {
+        { "protect", { "older_than", "unused_for", "keep_versions", "folders", "untagged" } },
+        { "folders", { "packages", "versions", "match", "prerelease", "untagged" } },
+        { "untagged", { "prerelease" } },
+    };
+
+    for (size_t i = 0; i < sizeof conflicts / sizeof *conflicts; i++) {
+        const json_t *value = json_object_get(rule, conflicts[i].key);
+        if (!value || json_is_false(value))
+            continue;
+        for (const char *const *other = conflicts[i].excluded; *other; other++)
+            if (json_object_get(rule, *other))
+                return fail_input(why, *other, "%s cannot be combined with %s; remove one of them",
+                                  conflicts[i].key, *other);
+    }
+    return OK;
+}
+
 static enum err rule_read(const json_t *rule, struct retention_rule *ret, struct why *why)
 {
-    const json_t *prerelease = json_object_get(rule, "prerelease");
+    const json_t *prerelease = json_object_get(rule, "prerelease"),
+                 *untagged = json_object_get(rule, "untagged");
     enum err e = fields_check(&rule_table, rule, why);
 
     if (e && fields_find(&rule_table, why->culprit))
         return e;
     fields_fill(rule_keys, rule, ret);
-    if (e || !(ret->keep_versions || ret->older_ms || ret->unused_ms))
+    if (e || !(ret->keep_versions || ret->older_ms || ret->unused_ms || ret->protects))
         return fail(why, ERR_BAD_REQUEST,
-                    "a rule requires older_than, unused_for or keep_versions. The only other keys allowed "
-                    "are packages, versions, match, except and prerelease");
+                    "a rule requires older_than, unused_for or keep_versions, unless it has protect. The "
+                    "only other keys allowed "
+                    "are packages, versions, match, folders, untagged, except and prerelease");
     ret->older_than = json_string_at(rule, "older_than");
     ret->unused_for = json_string_at(rule, "unused_for");
     if (prerelease)
         ret->maturity = json_is_true(prerelease) ? MATURITY_PRERELEASE : MATURITY_RELEASE;
-    return OK;
+    if (untagged)
+        ret->tagging = json_is_true(untagged) ? TAGGING_UNTAGGED : TAGGING_TAGGED;
+    return combination_check(rule, why);
 }
 
 static enum err rules_read(const json_t *rules, struct retention *ret, struct why *why)
@@ -146,13 +186,21 @@ static void stored_rules_read(struct arena *a, const json_t *rules, struct reten
     struct why cause;
 
     for (size_t i = 0; i < json_array_size(rules) && i < RETENTION_RULES; i++) {
-        struct retention_rule rule = { .type = ret->type };
+        struct retention_rule rule = { .number = (unsigned)i + 1, .type = ret->type };
         if (rule_read(json_array_get(rules, i), &rule, &cause) == OK)
             ret->rules[ret->count++] = rule;
         else
             ret->warnings[ret->warning_count++] =
                 arena_printf(a, "rule %zu of repository '%s' is suspended: %s", i + 1, ret->repo, cause.text);
     }
+}
+
+void retention_rules_load(struct meta_reader *r, struct arena *a, const json_t *rules, struct retention *t)
+{
+    stored_rules_read(a, rules, t);
+    for (struct retention_rule *rule = t->rules; rule < t->rules + t->count; rule++)
+        rule->matches_tags = rule->match && type_has_parts(t->type) && glob_is_for_tags(rule->match) &&
+                             !retention_pattern_is_old(r, t->repo_id, rule->match);
 }
 
 enum err retention_check(const json_t *rules, struct why *why)
@@ -211,7 +259,8 @@ const struct retention *retention_with(struct meta_reader *r, struct arena *a, c
         !(config = json_loads(row.config, 0, NULL)))
         return NULL;
     arena_on_release(a, json_release, config); /* the rules borrow its strings */
-    rules = draft ? draft : json_object_get(json_object_get(config, "repo"), "retention");
+    json_t *stored = json_object_get(json_object_get(config, "repo"), "retention");
+    rules = draft ? draft : stored;
     if (json_array_size(rules) == 0)
         return NULL;
     text = json_dumps(rules, JSON_COMPACT | JSON_SORT_KEYS);
@@ -224,10 +273,10 @@ const struct retention *retention_with(struct meta_reader *r, struct arena *a, c
     t->keeping = t;
     t->repo = row.name;
     t->type = row.type;
-    stored_rules_read(a, rules, t);
+    retention_rules_load(r, a, rules, t);
     for (struct retention_rule *rule = t->rules; rule < t->rules + t->count; rule++)
-        rule->matches_tags = rule->match && type_has_parts(row.type) && glob_is_for_tags(rule->match) &&
-                             !retention_pattern_is_old(r, row.id, rule->match);
+        rule->uses_original_dates =
+            retention_rule_is_dated(r, a, row.id, stored, json_array_get(rules, rule->number - 1));
     t->noted_ms = noted_since(r);
     t->fully_noted_ms = fully_noted_since(r);
     t->folder = type_is_proxy(row.type) ? "" : type_versions(row.type); /* what goes is fetched again */
@@ -269,37 +318,6 @@ const struct retention *retention_in_effect(struct meta_reader *r, struct arena 
     const struct retention *rules = retention_of(r, a, repo);
 
     return rules ? rules : retention_without_rules(r, a, repo);
-}
-
-const char *retention_reason(struct arena *a, const struct retention_rule *rule)
-{
-    const char *text = rule->maturity == MATURITY_PRERELEASE ? "a prerelease" : "";
-
-    if (rule->older_than)
-        text = arena_printf(a, "%s%solder than %s", text, *text ? ", " : "", rule->older_than);
-    if (rule->unused_for)
-        text = arena_printf(a, "%s%snot downloaded for %s", text, *text ? ", " : "", rule->unused_for);
-    if (rule->keep_versions)
-        text = arena_printf(a, "%s%snot among the newest %lld", text, *text ? ", " : "",
-                            (long long)rule->keep_versions);
-    return text;
-}
-
-/* Only the builds of a tag have a rank, so `keep_versions` is no reason for other parts. */
-const char *retention_part_reason(struct arena *a, const struct retention_part *part)
-{
-    struct retention_rule rule = *part->rule;
-    struct strbuf text = strbuf_in(a);
-
-    rule.keep_versions = 0;
-    const char *age = retention_reason(a, &rule);
-    strbuf_printf(&text, "no version needs it%s%s", *age ? ", " : "", age);
-    if (part->build_of && part->rule->keep_versions)
-        strbuf_printf(&text, ", not among the newest %lld builds of '%s'",
-                      (long long)part->rule->keep_versions, part->build_of);
-    else if (part->build_of)
-        strbuf_printf(&text, ", an earlier build of '%s'", part->build_of);
-    return text.text;
 }
 
 /* --- packages --- */
@@ -352,6 +370,18 @@ static void names_changed(struct names *n, struct meta_reader *r, int64_t repo_i
     names_take(n, q);
 }
 
+/* Packages with imported files that have reached this age since `from`, or have arrived with it. Their original
+ * dates have no index, but a file never arrives before its date. */
+static void names_imported(struct names *n, struct meta_reader *r, int64_t repo_id, int64_t from, int64_t to,
+                           int64_t age_ms)
+{
+    names_take(n, sql_query(r,
+                            "SELECT name FROM artifact WHERE repo_id = ?1 AND modified_ms >= ?2 - ?4 "
+                            "AND doc IS NOT NULL AND max(origin_ms + ?4, modified_ms) >= ?2 "
+                            "AND origin_ms + ?4 <= ?3",
+                            repo_id, from, to, age_ms));
+}
+
 static void names_downloaded(struct names *n, struct meta_reader *r, int64_t repo_id, int64_t from,
                              int64_t to)
 {
@@ -383,6 +413,8 @@ const char **retention_changed(struct meta_reader *r, struct arena *a, const str
             names_changed(&n, r, t->repo_id, from, INT64_MAX);
         if (rule->older_ms)
             names_changed(&n, r, t->repo_id, from - rule->older_ms, now_ms - rule->older_ms);
+        if (rule->older_ms && rule->uses_original_dates)
+            names_imported(&n, r, t->repo_id, from, now_ms, rule->older_ms);
         if (rule->unused_ms) {
             names_changed(&n, r, t->repo_id, from - rule->unused_ms, now_ms - rule->unused_ms);
             names_downloaded(&n, r, t->repo_id, from - rule->unused_ms, now_ms - rule->unused_ms);
@@ -395,89 +427,6 @@ const char **retention_changed(struct meta_reader *r, struct arena *a, const str
             n.list[unique++] = n.list[i];
     *ret_count = unique;
     return n.list;
-}
-
-/* --- points --- */
-
-enum point { POINT_NONE, POINT_MATCH, POINT_EXCEPT, POINT_MATURITY, POINT_KEEP, POINT_OLDER, POINT_UNUSED };
-
-bool retention_rule_matches(const struct retention_rule *rule, const struct retention_facts *f)
-{
-    return retention_is_in_scope(rule, f) && !retention_is_excepted(rule, f) &&
-           (rule->maturity == MATURITY_NONE || rule->maturity == f->maturity);
-}
-
-/* The first point of the rule that does not fit. */
-static enum point point_missed(const struct retention *t, const struct retention_rule *rule,
-                               const struct retention_facts *f, int64_t now_ms)
-{
-    int64_t used = f->downloaded_ms + DAY_MS; /* the end of that day */
-    int64_t noted_ms = *f->path == '.' ? t->fully_noted_ms : t->noted_ms;
-
-    used = used > noted_ms ? used : noted_ms;
-    used = used > f->changed_ms ? used : f->changed_ms;
-    if (!retention_is_in_scope(rule, f))
-        return POINT_MATCH;
-    if (!retention_rule_matches(rule, f))
-        return retention_is_excepted(rule, f) ? POINT_EXCEPT : POINT_MATURITY;
-    if (f->newer && f->newer[rule - t->rules] < rule->keep_versions)
-        return POINT_KEEP;
-    if (rule->older_ms && f->changed_ms >= now_ms - rule->older_ms)
-        return POINT_OLDER;
-    if (rule->unused_ms && (!noted_ms || used >= now_ms - rule->unused_ms))
-        return POINT_UNUSED;
-    return POINT_NONE;
-}
-
-static bool is_protected(const struct retention *t, const struct retention_facts *f)
-{
-    struct arena a;
-
-    arena_init(&a);
-    bool found = tag_is_protected(&a, t->settings, f->path);
-    arena_release(&a);
-    return found;
-}
-
-const struct retention_rule *retention_rule_for(const struct retention *t, const struct retention_facts *f,
-                                                int64_t now_ms)
-{
-    for (unsigned i = 0; now_ms && i < t->count; i++)
-        if (point_missed(t, &t->rules[i], f, now_ms) == POINT_NONE)
-            return is_protected(t, f) ? NULL : &t->rules[i];
-    return NULL;
-}
-
-const char *retention_objection(struct arena *a, const struct retention *t, const struct retention_facts *f,
-                                int64_t now_ms)
-{
-    struct strbuf text = strbuf_in(a);
-
-    if (!now_ms)
-        return "retention has not started yet, because the cluster has not recorded the current time";
-    if (!t->count)
-        return "all rules are suspended";
-    if (is_protected(t, f))
-        return "the tag is immutable and protected from deletion";
-    for (unsigned i = 0; i < t->count; i++) {
-        const struct retention_rule *rule = &t->rules[i];
-        enum point point = point_missed(t, rule, f, now_ms);
-        const char *comma = text.length ? ", " : "";
-        if (point == POINT_KEEP)
-            strbuf_printf(&text, "%samong the newest %lld", comma, (long long)rule->keep_versions);
-        else if (point == POINT_EXCEPT)
-            strbuf_printf(&text, "%sexcepted from the rule", comma);
-        else if (point == POINT_MATURITY)
-            strbuf_printf(&text, "%snot a %s", comma,
-                          rule->maturity == MATURITY_RELEASE ? "release" : "prerelease");
-        else if (point == POINT_OLDER)
-            strbuf_printf(&text, "%schanged within %s", comma, rule->older_than);
-        else if (point == POINT_UNUSED)
-            strbuf_printf(&text, "%smay have been used within %s", comma, rule->unused_for);
-    }
-    if (text.length)
-        return text.text;
-    return *t->folder ? "no rule matches its tag" : "no rule matches its name or path";
 }
 
 /* --- runs --- */
@@ -506,6 +455,9 @@ int64_t retention_done(struct meta_reader *r, const struct retention *t, int64_t
     if (notes_came_of_age(t, t->noted_ms, done, now_ms) ||
         notes_came_of_age(t, t->fully_noted_ms, done, now_ms))
         return 0;
+    for (unsigned i = 0; i < t->count; i++)
+        if (t->rules[i].folders) /* A new folder displaces the files of other packages. */
+            return 0;
     /* A part becomes free when others are deleted, and no date tells that. */
     return *t->folder ? 0 : done;
 }
@@ -588,6 +540,7 @@ void retention_note_change(struct txn *t, int64_t repo_id, const json_t *old, co
                  "ON CONFLICT (repo_id) DO UPDATE SET rules = '', done_ms = ?2",
                  "ii", repo_id, txn_date(t)) == OK);
     retention_patterns_note(t, repo_id, old_rules, rules);
+    retention_dated_rules_note(t, repo_id, old_rules, rules);
     /* Older schemas lack the column. */
     (void)sql_do(t, "UPDATE retention SET changed_settled_ms = ? WHERE repo_id = ?", "ii", txn_settled(t),
                  repo_id);

@@ -1,179 +1,293 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Warns about patterns in retention rules that will not do what they seem to say. Earlier releases accepted
- * any pattern, so these are not errors. */
-#include <fnmatch.h>
+/* Warns about retention rules that will not do what they seem to say, by trying each pattern on the stored
+ * files. A pattern can be meant for files that come later, so these are not errors.
+ *
+ * The search ends when all patterns have matched, or when its budget is spent. It first tries one file of each
+ * package, so that a large package does not hide the others. */
 #include <string.h>
 
 #include "pantera/base/json.h"
-#include "pantera/base/text.h"
+#include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/identity.h"
 #include "storage/meta/artifacts/retention_internal.h"
 #include "storage/meta/sql.h"
 
-#define WILDCARDS "*?[\\"
-#define NAME_BYTES "abcdefghijklmnopqrstuvwxyz0123456789._-/"
-#define TAG_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
-#define NO_TAGS_IN_PROXIES "can never match, because a proxy's rules delete layers, not tags"
+enum { SEARCH_BUDGET = 300000 }; /* files read, plus patterns tried */
 
-struct pattern_check {
+enum probe_kind { PROBE_PACKAGES, PROBE_VERSIONS, PROBE_MATCH, PROBE_FOLDERS, PROBE_EXCEPT, PROBE_KINDS };
+static const char *const probe_keys[PROBE_KINDS] = { "packages", "versions", "match", "folders", "except" };
+
+struct probe { /* one pattern */
+    enum probe_kind kind;
+    const char *pattern;
+    const struct retention_rule *rule;
+    struct retention_rule alone; /* a rule with nothing but this pattern */
+    bool has_matched;
+};
+
+struct search {
     struct meta_reader *reader;
     struct arena *arena;
-    int64_t repo_id; /* 0: the repository is new */
-    const char *repo, *type;
+    struct retention rules;
+    struct probe *probes;
+    unsigned probe_count;
+    bool selects_file[RETENTION_RULES], selects_version[RETENTION_RULES];
+    const char *examples[PROBE_KINDS]; /* what each key is compared with; NULL: nothing was found */
+    int64_t budget;
+    bool has_files, is_answered;
+    json_t *warnings;
 };
-/* Returns the end of a sentence that begins with the pattern, or NULL if the pattern is fine. */
-typedef const char *problem_fn(const struct pattern_check *c, const char *pattern);
 
-/* Returns the first byte from `at` to `end` that is neither a wildcard nor in `allowed`, or 0. */
-static char stray_byte(const char *at, const char *end, const char *allowed)
+static void warn(struct search *s, const struct retention_rule *rule, const char *text)
 {
-    for (; at < end; at = glob_element_end(at))
-        if (!strchr(WILDCARDS, *at) && !strchr(allowed, *at))
-            return *at;
-    return 0;
+    json_array_append_new(s->warnings, json_sprintf("retention rule %u: %s", rule->number, text));
 }
 
-static bool has_images(const struct pattern_check *c)
+static void probe_add(struct search *s, const struct retention_rule *rule, enum probe_kind kind,
+                      const char *pattern)
 {
-    return *type_versions(c->type) != '\0';
+    const json_t *list = json_in(s->arena, json_pack("[s]", pattern));
+    struct retention_rule alone = { .type = rule->type };
+
+    if (kind == PROBE_PACKAGES)
+        alone.packages = list;
+    else if (kind == PROBE_VERSIONS)
+        alone.versions = list;
+    else if (kind == PROBE_EXCEPT)
+        alone.except = list;
+    else if (kind == PROBE_FOLDERS)
+        alone.folders = pattern;
+    else
+        alone.match = pattern;
+    alone.matches_tags = alone.match && rule->matches_tags;
+    s->probes = arena_grow(s->arena, s->probes, s->probe_count, sizeof *s->probes);
+    s->probes[s->probe_count++] = (struct probe){ kind, pattern, rule, alone, false };
 }
 
-static const char *syntax_problem(const char *pattern)
-{
-    if (strchr("^~<>=", *pattern) || strpbrk(pattern, "$|{"))
-        return "looks like a range or a regular expression, but is matched as text. The wildcards are *, ? "
-               "and [a-z]";
-    return NULL;
-}
-
-static const char *package_problem(const struct pattern_check *c, const char *pattern)
-{
-    const char *prefix = arena_printf(c->arena, "%s/", c->repo);
-
-    if (!has_images(c))
-        return syntax_problem(pattern);
-    if (stray_byte(pattern, pattern + strlen(pattern), NAME_BYTES))
-        return "can never match, because image names contain only lowercase letters, digits, '.', '_', '-' "
-               "and '/'";
-    if (strncmp(pattern, prefix, strlen(prefix)) == 0)
-        return "starts with the repository name, which is not part of the image name";
-    return NULL;
-}
-
-static const char *version_problem(const struct pattern_check *c, const char *pattern)
-{
-    if (!has_images(c))
-        return syntax_problem(pattern);
-    if (type_is_proxy(c->type))
-        return NO_TAGS_IN_PROXIES;
-    if (stray_byte(pattern, pattern + strlen(pattern), TAG_BYTES))
-        return "can never match, because tags contain only letters, digits, '.', '_' and '-'. The wildcards "
-               "are *, ? and [a-z]; regular expressions are not supported";
-    return NULL;
-}
-
-/* For TAG and NAME:TAG. */
-static const char *reference_problem(const struct pattern_check *c, const char *pattern)
-{
-    const char *colon = glob_colon(pattern);
-
-    if (!colon)
-        return type_is_proxy(c->type) ? NULL : version_problem(c, pattern);
-    if (!colon[1] || colon == pattern)
-        return "can never match. Use NAME:TAG, with * for any name or any tag";
-    const char *problem = version_problem(c, colon + 1);
-    return problem ? problem
-                   : package_problem(c, arena_strndup(c->arena, pattern, (size_t)(colon - pattern)));
-}
-
-static bool names_digest(const char *pattern)
-{
-    return strstr(pattern, "sha256:") != NULL;
-}
-
-static const char *exception_problem(const struct pattern_check *c, const char *pattern)
-{
-    if (!has_images(c))
-        return syntax_problem(pattern);
-    if (names_digest(pattern))
-        return type_is_proxy(c->type) ? NO_TAGS_IN_PROXIES : NULL;
-    pattern = text_replace(c->arena, pattern, "@", ":");
-    if (glob_is_for_tags(pattern))
-        return reference_problem(c, pattern);
-    return strstr(pattern, "/_") ? NULL : package_problem(c, pattern);
-}
-
-/* Looks only at the first path that begins like the pattern. */
-static bool matches_a_path(const struct pattern_check *c, const char *pattern)
-{
-    struct sql *q = sql_query(c->reader,
-                              "SELECT path FROM artifact WHERE repo_id = ?1 AND path >= ?2 "
-                              "AND path < ?2 || '~' ORDER BY path LIMIT 1",
-                              c->repo_id, arena_strndup(c->arena, pattern, strcspn(pattern, WILDCARDS)));
-
-    bool found = sql_row(q) && fnmatch(pattern, sql_str(q, 0, NULL), 0) == 0;
-    sql_end(q);
-    return found;
-}
-
-/* A `match` like "dev-*" could mean tags or images. */
-static const char *ambiguity_problem(const struct pattern_check *c, const char *pattern)
-{
-    bool is_old = retention_pattern_is_old(c->reader, c->repo_id, pattern);
-
-    if (*pattern == '*' && !glob_colon(pattern))
-        return NULL;
-    if (is_old)
-        return "matches paths and not tags, because it was saved before the upgrade to 0.6.0. Use "
-               "\"versions\" to select tags, or \"packages\" to select images";
-    if (matches_a_path(c, pattern))
-        return "also looks like the name of an image, but matches only tags. Use \"versions\" to select "
-               "tags, or \"packages\" to select images";
-    return NULL;
-}
-
-static const char *match_problem(const struct pattern_check *c, const char *pattern)
-{
-    if (!has_images(c))
-        return syntax_problem(pattern);
-    if (!glob_is_for_tags(pattern))
-        return strpbrk(pattern, WILDCARDS) || strstr(pattern, "/_")
-                   ? NULL
-                   : "can never match. To select all tags of an image, use \"packages\"";
-    if (type_is_proxy(c->type))
-        return glob_colon(pattern) || !strchr(pattern, '*') ? NO_TAGS_IN_PROXIES : NULL;
-    if (names_digest(pattern))
-        return "can never match, because rules match tags, not digests";
-    const char *problem = reference_problem(c, pattern);
-    return problem ? problem : ambiguity_problem(c, pattern);
-}
-
-/* `value` is a pattern, a list of patterns, or NULL. */
-static void warnings_add(const struct pattern_check *c, size_t rule, const json_t *value, problem_fn *find,
-                         json_t *warnings)
+static void probes_add(struct search *s, const struct retention_rule *rule, const json_t *given)
 {
     const char *pattern;
 
-    for (size_t i = 0; (pattern = retention_pattern_at(value, i)); i++) {
-        const char *problem = *pattern ? find(c, pattern) : NULL;
-        if (problem)
-            json_array_append_new(warnings,
-                                  json_sprintf("retention rule %zu: \"%s\" %s", rule + 1, pattern, problem));
+    for (enum probe_kind kind = 0; kind < PROBE_KINDS; kind++)
+        for (size_t i = 0; (pattern = retention_pattern_at(json_object_get(given, probe_keys[kind]), i)); i++)
+            probe_add(s, rule, kind, pattern);
+}
+
+/* --- trying one file --- */
+
+/* Leaving versions to a rule that names them is deliberate. A rule for everything more likely overlooks them. */
+static void exception_check(struct search *s, const struct probe *probe, const struct retention_facts *f)
+{
+    const struct retention *t = &s->rules;
+
+    if (probe->rule->protects || retention_protector(t, f))
+        return;
+    for (const struct retention_rule *other = t->rules; other < t->rules + t->count; other++) {
+        bool is_specific = other->packages || other->versions || other->match || other->folders ||
+                           other->maturity != MATURITY_NONE;
+        if (is_specific || f->is_untagged || !retention_rule_matches(other, f))
+            continue;
+        warn(s, probe->rule,
+             arena_printf(s->arena,
+                          "the exception \"%s\" applies only to this rule, so rule %u can still delete what "
+                          "it matches. To prevent that, add a rule with \"protect\": true",
+                          probe->pattern, other->number));
+        return;
     }
 }
 
-void retention_patterns_check(struct meta_reader *r, struct arena *a, const char *repo, const char *type,
-                              const json_t *rules, json_t *warnings)
+static void probe_try(struct search *s, struct probe *probe, const struct retention_facts *f)
 {
-    struct repository_row row;
-    const struct pattern_check c = { r, a, repository_get(r, a, repo, &row) == OK ? row.id : 0, repo, type };
-    const json_t *rule;
-    size_t i;
-
-    json_array_foreach (rules, i, rule) {
-        warnings_add(&c, i, json_object_get(rule, "match"), match_problem, warnings);
-        warnings_add(&c, i, json_object_get(rule, "packages"), package_problem, warnings);
-        warnings_add(&c, i, json_object_get(rule, "versions"), version_problem, warnings);
-        warnings_add(&c, i, json_object_get(rule, "except"), exception_problem, warnings);
+    if (probe->kind != PROBE_EXCEPT) {
+        probe->has_matched = retention_is_in_scope(&probe->alone, f);
+    } else if (retention_is_excepted(&probe->alone, f)) {
+        probe->has_matched = true;
+        exception_check(s, probe, f);
     }
+}
+
+static void examples_note(struct search *s, const struct retention_facts *f)
+{
+    struct arena *a = s->arena;
+    bool has_version = f->version_count > 0;
+
+    if (f->is_untagged || s->examples[has_version ? PROBE_VERSIONS : PROBE_PACKAGES])
+        return;
+    const char *title = arena_strdup(a, package_title(a, s->rules.type, f->package, f->path));
+    const char *path = arena_strdup(a, f->path);
+    s->examples[PROBE_PACKAGES] = title;
+    s->examples[PROBE_MATCH] = s->examples[PROBE_FOLDERS] = s->examples[PROBE_EXCEPT] = path;
+    if (!has_version)
+        return;
+    s->examples[PROBE_VERSIONS] = arena_strdup(a, f->versions[0]);
+    s->examples[PROBE_EXCEPT] = arena_printf(a, "%s:%s", title, f->versions[0]);
+    if (type_has_parts(s->rules.type))
+        s->examples[PROBE_MATCH] = s->examples[PROBE_EXCEPT];
+}
+
+/* Hosted images also count the builds of a tag, which have no version. */
+static bool needs_versions(const struct retention_rule *rule)
+{
+    return rule->keep_versions && !rule->folders && !type_has_parts(rule->type);
+}
+
+static void facts_try(struct search *s, const struct retention_facts *f)
+{
+    s->has_files = s->is_answered = true;
+    examples_note(s, f);
+    for (struct probe *probe = s->probes; probe && probe < s->probes + s->probe_count; probe++) {
+        if (probe->has_matched)
+            continue;
+        s->budget--;
+        probe_try(s, probe, f);
+        s->is_answered = s->is_answered && probe->has_matched;
+    }
+    for (unsigned k = 0; k < s->rules.count; k++) {
+        const struct retention_rule *rule = &s->rules.rules[k];
+        if (!needs_versions(rule) || s->selects_version[k])
+            continue;
+        s->budget -= 1 + (int64_t)(json_array_size(rule->packages) + json_array_size(rule->versions));
+        if (retention_is_in_scope(rule, f)) {
+            s->selects_file[k] = true;
+            s->selects_version[k] = f->version_count > 0;
+        }
+        s->is_answered = s->is_answered && s->selects_version[k];
+    }
+}
+
+/* --- the search --- */
+
+#define SELECT_FILES                                                                                         \
+    "SELECT path, ifnull(name, ''), ifnull(version, ''), doc IS NULL, "                                      \
+    "(SELECT sha256 FROM blob WHERE id = blob_id) FROM artifact WHERE repo_id = ? "
+enum { COLUMN_PATH, COLUMN_NAME, COLUMN_VERSION, COLUMN_IS_HIDDEN, COLUMN_SHA256 };
+
+static void row_try(struct search *s, struct sql *q)
+{
+    const char *type = s->rules.type;
+    struct retention_file file = { .path = sql_str(q, COLUMN_PATH, NULL),
+                                   .package = sql_str(q, COLUMN_NAME, NULL) };
+    bool is_part = type_has_parts(type) && !strstr(file.path, type_versions(type));
+    struct arena a;
+
+    s->budget--;
+    if (sql_int(q, COLUMN_IS_HIDDEN) && !is_part)
+        return;
+    file.version = is_part ? "" : sql_str(q, COLUMN_VERSION, NULL);
+    sql_digest(q, COLUMN_SHA256, file.sha256, sizeof file.sha256);
+    arena_init(&a);
+    if (is_part) { /* The row of a layer lacks the name of its image. */
+        const char *end = strstr(file.path, "/_");
+        file.package = arena_strndup(&a, file.path, end ? (size_t)(end - file.path) : 0);
+    }
+    struct retention_facts facts = retention_file_facts(&a, type, &file);
+    facts.is_untagged = is_part;
+    facts_try(s, &facts);
+    arena_release(&a);
+}
+
+static void packages_try(struct search *s)
+{
+    for (const char *name = ""; name && !s->is_answered && s->budget > SEARCH_BUDGET / 2;) {
+        struct sql *q =
+            sql_query(s->reader, SELECT_FILES "AND name > ? AND doc IS NOT NULL ORDER BY name LIMIT 1",
+                      s->rules.repo_id, name);
+        name = sql_row(q) ? sql_str(q, COLUMN_NAME, s->arena) : NULL;
+        if (name)
+            row_try(s, q);
+        sql_end(q);
+    }
+}
+
+static void files_try(struct search *s)
+{
+    struct sql *q = sql_query(s->reader, SELECT_FILES "ORDER BY path", s->rules.repo_id);
+
+    while (!s->is_answered && s->budget > 0 && sql_row(q))
+        row_try(s, q);
+    sql_end(q);
+}
+
+/* --- the warnings --- */
+
+static const char *mismatch_text(const struct search *s, const struct probe *probe)
+{
+    const char *type = s->rules.type, *example = s->examples[probe->kind];
+
+    if (probe->kind == PROBE_FOLDERS && strcmp(type, FOLDERS_TYPE) != 0)
+        return "matches nothing, because folders applies only to hosted file repositories";
+    if (s->budget <= 0)
+        return "matches nothing in the files that were checked, but there are too many to check them all. "
+               "Read the preview to be sure";
+    if (!s->has_files)
+        return "matches nothing yet, because the repository is empty";
+    if (type_is_proxy(type) && *type_versions(type))
+        return "matches nothing in this repository. A proxy's rules apply to layers, not to tags";
+    if (!example)
+        return "matches nothing in this repository";
+    return arena_printf(
+        s->arena,
+        "matches nothing in this repository, which has entries like \"%s\". The wildcards are *, ? and [a-z]",
+        example);
+}
+
+/* A pattern like "*-rc" selects the same tags in both meanings. */
+static bool has_old_meaning(const struct retention_rule *rule)
+{
+    return rule->match && !rule->matches_tags && type_has_parts(rule->type) &&
+           glob_is_for_tags(rule->match) && (*rule->match != '*' || glob_colon(rule->match));
+}
+
+static void rule_report(struct search *s, unsigned k)
+{
+    const struct retention_rule *rule = &s->rules.rules[k];
+
+    if (has_old_meaning(rule))
+        warn(s, rule,
+             arena_printf(s->arena,
+                          "\"%s\" matches paths and not tags, because it was saved before the upgrade to "
+                          "0.6.0. Use \"versions\" to select tags, or \"packages\" to select images",
+                          rule->match));
+    if (rule->tagging == TAGGING_UNTAGGED && !type_has_parts(rule->type))
+        warn(s, rule, "untagged matches nothing, because it applies only to hosted docker repositories");
+    if (s->selects_file[k] && !s->selects_version[k]) {
+        const char *remedy =
+            strcmp(rule->type, FOLDERS_TYPE) == 0
+                ? "To keep the newest folders, use \"folders\": \"nightly/*\" instead of match"
+                : "Use older_than or unused_for instead";
+        warn(s, rule,
+             arena_printf(
+                 s->arena,
+                 "keep_versions has nothing to count, because the selected files%s have no version. %s",
+                 s->budget > 0 ? "" : " that were checked", remedy));
+    }
+    for (unsigned i = 0; i < s->probe_count; i++) {
+        const struct probe *probe = &s->probes[i];
+        if (probe->rule == rule && !probe->has_matched)
+            warn(s, rule,
+                 arena_printf(s->arena, "\"%s\" in %s %s", probe->pattern, probe_keys[probe->kind],
+                              mismatch_text(s, probe)));
+    }
+}
+
+void retention_advise(struct meta_reader *r, struct arena *a, const char *repo, const char *type,
+                      const json_t *rules, json_t *warnings)
+{
+    struct search s = { .reader = r,
+                        .arena = a,
+                        .rules = { .repo = repo, .type = type },
+                        .budget = SEARCH_BUDGET,
+                        .warnings = warnings };
+    struct repository_row row;
+
+    if (repository_get(r, a, repo, &row) == OK)
+        s.rules.repo_id = row.id;
+    retention_rules_load(r, a, rules, &s.rules);
+    for (const struct retention_rule *rule = s.rules.rules; rule < s.rules.rules + s.rules.count; rule++)
+        probes_add(&s, rule, json_array_get(rules, rule->number - 1));
+    packages_try(&s);
+    files_try(&s);
+    for (unsigned k = 0; k < s.rules.count; k++)
+        rule_report(&s, k);
 }

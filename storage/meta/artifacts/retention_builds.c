@@ -23,10 +23,12 @@ struct tag_names {
 struct build {
     struct retention_part *manifest; /* NULL: the part never had a tag */
     struct tag_names current_tags, moved_tags, deleted_tags;
-    int64_t newer;           /* the fewest newer builds that one of the moved tags has */
-    const char *closest_tag; /* that one */
-    bool is_displaced;       /* a rule selects it as an earlier build of one of the moved tags */
-    bool was_expired;        /* retention deleted its last tag */
+    int64_t newer;             /* the fewest newer builds that one of the moved tags has */
+    const char *closest_tag;   /* that one */
+    bool is_displaced;         /* a rule selects it as an earlier build of one of the moved tags */
+    bool was_expired;          /* retention deleted its last tag */
+    int64_t untagged_ms;       /* when it last lost a tag; 0: not known */
+    const char *protected_tag; /* a former tag that a rule with `protect` matches, or NULL */
 };
 
 struct ranking {
@@ -66,6 +68,8 @@ static struct retention_facts image_facts(const struct ranking *k, const struct 
     return (struct retention_facts){ .path = manifest->path,
                                      .changed_ms = manifest->changed_ms,
                                      .downloaded_ms = manifest->downloaded_ms,
+                                     .original_ms = manifest->original_ms,
+                                     .is_untagged = true,
                                      .package = k->package,
                                      .versions = tags.list,
                                      .version_count = tags.count,
@@ -79,19 +83,19 @@ static struct retention_facts tag_facts(const struct ranking *k, const struct re
     struct retention_facts facts = image_facts(k, manifest, (struct tag_names){ tag, 1 });
 
     facts.path = image_reference_path(k->arena, k->package, *tag);
+    facts.is_untagged = false;
     facts.maturity = version_maturity(type_rules(k->rules->type), *tag);
     return facts;
 }
 
-static const struct retention_rule *rule_for_build(const struct ranking *k, struct retention_facts facts,
-                                                   int64_t newer_builds)
+/* All rules count the builds of a tag alike. */
+static int64_t *for_each_rule(const struct ranking *k, int64_t newer_builds)
 {
-    int64_t newer[RETENTION_RULES];
+    int64_t *newer = arena_alloc(k->arena, (k->rules->count + 1) * sizeof *newer);
 
-    for (unsigned i = 0; i < RETENTION_RULES; i++)
+    for (unsigned i = 0; i < k->rules->count; i++)
         newer[i] = newer_builds;
-    facts.newer = newer;
-    return retention_rule_for(k->rules, &facts, k->now_ms);
+    return newer;
 }
 
 /* This can only keep data, so `match` counts in both of its meanings, and `except` takes nothing away. */
@@ -99,10 +103,11 @@ static bool build_is_kept(const struct ranking *k, const struct retention_part *
                           int64_t newer)
 {
     const struct retention *t = k->rules->keeping;
-    const struct retention_facts facts = image_facts(k, manifest, (struct tag_names){ &tag, 1 });
+    struct retention_facts facts = image_facts(k, manifest, (struct tag_names){ &tag, 1 });
 
     for (const struct retention_rule *rule = t->rules; rule < t->rules + t->count; rule++) {
         struct retention_rule for_paths = *rule;
+        facts.is_untagged = rule->tagging == TAGGING_UNTAGGED;
         for_paths.matches_tags = false;
         if (newer < rule->keep_versions && rule->maturity == MATURITY_NONE &&
             (retention_is_in_scope(rule, &facts) || retention_is_in_scope(&for_paths, &facts)))
@@ -130,7 +135,9 @@ static void moved_tag_add(const struct ranking *k, struct build *build, const ch
     tag_add(k->arena, &build->moved_tags, tag);
     if (build_is_kept(k, build->manifest, tag, newer))
         build->manifest->is_kept_build = true;
-    if (rule_for_build(k, tag_facts(k, build->manifest, &tag), newer))
+    struct retention_facts facts = tag_facts(k, build->manifest, &tag);
+    facts.newer = for_each_rule(k, newer);
+    if (retention_rule_for(k->rules, &facts, k->now_ms))
         build->is_displaced = true;
     if (!build->closest_tag || newer < build->newer) {
         build->newer = newer;
@@ -143,8 +150,9 @@ static bool has_former_tags(const struct build *build)
     return build->moved_tags.count > 0 || build->deleted_tags.count > 0;
 }
 
-/* Call it for the latest change first. `expired_ms`: when retention deleted the tag, or 0. */
-static void former_tag_add(struct ranking *k, const char *tag, const char *digest, int64_t expired_ms)
+/* Call it for the latest change first. `left_ms`: when the tag left the image, or 0. `is_expiry`: retention deleted the tag. */
+static void former_tag_add(struct ranking *k, const char *tag, const char *digest, int64_t left_ms,
+                           bool is_expiry)
 {
     struct build *build = build_find(k, digest);
     const struct retention_part *row = part_find(k, tag);
@@ -158,7 +166,14 @@ static void former_tag_add(struct ranking *k, const char *tag, const char *diges
         return;
     json_object_set_new(seen, digest, json_null());
     if (!has_former_tags(build))
-        build->was_expired = expired_ms >= build->manifest->changed_ms;
+        build->was_expired = is_expiry && left_ms >= build->manifest->changed_ms;
+    if (left_ms > build->untagged_ms)
+        build->untagged_ms = left_ms;
+    const struct retention_facts facts = tag_facts(k, build->manifest, &tag);
+    if (retention_protector(k->rules, &facts)) {
+        build->protected_tag = tag;
+        build->manifest->is_kept_build = true;
+    }
     if (exists) /* `seen` has this build in place of the tag's current one. */
         moved_tag_add(k, build, tag, (int64_t)json_object_size(seen));
     else
@@ -176,7 +191,7 @@ static void stored_tags_add(struct ranking *k)
         const char *tag = path_file_name(row->path), *digest = arena_printf(k->arena, "sha256:%s", hex);
         struct build *build = build_find(k, digest);
         if (row->is_expiring)
-            former_tag_add(k, tag, digest, INT64_MAX);
+            former_tag_add(k, tag, digest, INT64_MAX, true);
         else if (build)
             tag_add(k->arena, &build->current_tags, tag);
     }
@@ -193,7 +208,7 @@ static void history_add(struct ranking *k)
         const struct tag_change *change = &changes[i];
         bool is_expiry = !change->new_digest && strcmp(change->actor, "system") == 0;
         if (change->old_digest)
-            former_tag_add(k, change->tag, change->old_digest, is_expiry ? change->time_ms : 0);
+            former_tag_add(k, change->tag, change->old_digest, change->time_ms, is_expiry);
     }
 }
 
@@ -212,7 +227,8 @@ static void older_builds_add(struct ranking *k)
     while (sql_row(q)) {
         struct image_reference tag = image_reference_at(k->arena, sql_str(q, 0, NULL));
         if (tag.is_tag && !sql_null(q, 1))
-            former_tag_add(k, tag.version, arena_printf(k->arena, "sha256:%s", sql_str(q, 1, NULL)), 0);
+            former_tag_add(k, tag.version, arena_printf(k->arena, "sha256:%s", sql_str(q, 1, NULL)), 0,
+                           false);
     }
     sql_end(q);
 }
@@ -239,23 +255,36 @@ static const struct retention_rule *rule_after_expiry(const struct ranking *k, c
 }
 
 /* One rule must cover all the tags that have moved on, or else all the deleted ones. */
-static const struct retention_rule *rule_for_former_tags(const struct ranking *k, const struct build *build,
-                                                         int64_t *newer_images)
+static struct retention_facts former_tags_facts(const struct ranking *k, const struct build *build,
+                                                int64_t *newer_images)
 {
-    if (build->closest_tag)
-        return rule_for_build(k, image_facts(k, build->manifest, build->moved_tags), build->newer);
-    struct retention_facts facts = image_facts(k, build->manifest, build->deleted_tags);
-    facts.newer = newer_images;
-    return retention_rule_for(k->rules, &facts, k->now_ms);
+    bool has_moved = build->closest_tag != NULL;
+    struct retention_facts facts =
+        image_facts(k, build->manifest, has_moved ? build->moved_tags : build->deleted_tags);
+
+    facts.newer = has_moved ? for_each_rule(k, build->newer) : newer_images;
+    facts.untagged_ms = build->untagged_ms;
+    return facts;
 }
 
 static void build_evaluate(const struct ranking *k, const struct build *build, int64_t *newer_images)
 {
     struct retention_part *part = build->manifest;
-    const struct retention_rule *rule = rule_for_former_tags(k, build, newer_images);
+
+    if (build->protected_tag) {
+        part->rule = NULL;
+        part->objection = arena_printf(k->arena, "its former tag '%s' is protected", build->protected_tag);
+        return;
+    }
+    const struct retention_facts facts = former_tags_facts(k, build, newer_images);
+    const struct retention_rule *rule = retention_rule_for(k->rules, &facts, k->now_ms);
     const struct retention_rule *expiry = rule_after_expiry(k, build, newer_images);
 
     part->rule = rule ? rule : expiry;
+    part->objection = NULL;
+    if (!part->rule)
+        part->objection = arena_printf(k->arena, "formerly '%s', %s", facts.versions[0],
+                                       retention_objection(k->arena, k->rules, &facts, k->now_ms));
     part->build_of = rule ? build->closest_tag : NULL;
     part->is_uncounted = false;
     part->is_matched_by_tag = expiry || (rule && (rule->matches_tags || rule->versions));
@@ -267,8 +296,10 @@ static bool any_tag_matches(const struct ranking *k, const struct retention_rule
                             const struct retention_part *manifest, struct tag_names tags)
 {
     for (unsigned i = 0; i < tags.count; i++) {
-        const struct retention_facts facts = tag_facts(k, manifest, &tags.list[i]);
-        if (retention_rule_matches(rule, &facts))
+        struct retention_facts facts = tag_facts(k, manifest, &tags.list[i]);
+        facts.is_untagged =
+            rule->tagging == TAGGING_UNTAGGED; /* A tagged image displaces untagged ones too. */
+        if (retention_rule_matches(rule, &facts) && !retention_protector(k->rules, &facts))
             return true;
     }
     return false;

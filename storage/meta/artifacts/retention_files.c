@@ -2,23 +2,33 @@
 /* The files that retention judges, with their dates
  * (pantera/meta/artifacts/retention.h). */
 #include <stdlib.h>
+#include <string.h>
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/retention.h"
+#include "pantera/meta/policy/notation.h"
+#include "pantera/meta/repositories/format.h"
 #include "storage/meta/sql.h"
 
 /* The folder above a version tells packages of the same name apart: "a/tool/1.0/tool-1.0.bin" and
  * "b/tool/1.0/tool-1.0.bin". */
 #define FOLDER "iif(a.version = '', a.path, substr(a.path, 1, instr(a.path, '/' || a.version || '/')))"
 #define FILES "a.repo_id = ?1 AND a.name = ?2 AND a.doc IS NOT NULL AND instr(a.path, ?3) > 0"
-#define SELECT_FILES(replaced_serial)                                                                        \
+#define SELECT_FILES(newer_columns)                                                                          \
     "SELECT a.path, a.version, " FOLDER " AS folder, a.size, a.created_ms, a.modified_ms, "                  \
     "(SELECT day FROM download WHERE repo_id = a.repo_id AND path = a.path), "                               \
     "(SELECT sha256 FROM blob WHERE id = a.blob_id), "                                                       \
-    "a.doc, " replaced_serial " FROM artifact a WHERE "
-#define PACKAGE_FILES(replaced_serial)                                                                       \
-    SELECT_FILES(replaced_serial) FILES " ORDER BY folder, a.version, a.doc"
+    "a.doc, " newer_columns ", a.name FROM artifact a WHERE "
+#define PACKAGE_FILES(newer_columns) SELECT_FILES(newer_columns) FILES " ORDER BY folder, a.version, a.doc"
+/* '0' is the byte after '/'. The plus signs make SQLite search by path. */
+#define FILES_BELOW(newer_columns)                                                                           \
+    SELECT_FILES(newer_columns)                                                                              \
+    "a.repo_id = ?1 AND a.path > ?2 || '/' AND a.path < ?2 || '0' "                                          \
+    "AND +a.doc IS NOT NULL ORDER BY +a.doc"
+#define FOR_SCHEMA(r, statement)                                                                             \
+    (meta_reader_schema(r) >= REPLACED_SERIAL_SCHEMA ? statement("a.replaced_serial, a.origin, a.origin_ms") \
+                                                     : statement("NULL, NULL, NULL"))
 
 enum { REPLACED_SERIAL_SCHEMA = 45 };
 
@@ -46,6 +56,9 @@ static struct retention_file *files_take(struct sql *q, struct arena *a, unsigne
             .downloaded_ms = sql_int(q, 6) * DAY_MS,
             .serial = sql_int(q, has_serial ? 9 : 8),
             .is_serial_exact = has_serial || sql_int(q, 4) == sql_int(q, 5),
+            .is_undated = !sql_null(q, 10) && sql_null(q, 11),
+            .original_ms = sql_int(q, 11),
+            .package = sql_str(q, 12, a),
         };
         sql_digest(q, 7, list[count - 1].sha256, sizeof list->sha256);
     }
@@ -107,9 +120,7 @@ static void downloads_share(struct meta_reader *r, const struct retention *t, co
 struct retention_file *retention_files(struct meta_reader *r, struct arena *a, const struct retention *t,
                                        const char *package, unsigned *ret_count)
 {
-    bool has_serial = meta_reader_schema(r) >= REPLACED_SERIAL_SCHEMA;
-    struct sql *q = sql_query(r, has_serial ? PACKAGE_FILES("a.replaced_serial") : PACKAGE_FILES("NULL"),
-                              t->repo_id, package, t->folder);
+    struct sql *q = sql_query(r, FOR_SCHEMA(r, PACKAGE_FILES), t->repo_id, package, t->folder);
 
     struct retention_file *files = files_take(q, a, ret_count);
     dates_order(a, files, *ret_count);
@@ -121,14 +132,50 @@ struct retention_file *retention_files(struct meta_reader *r, struct arena *a, c
 struct retention_file *retention_below(struct meta_reader *r, struct arena *a, const struct retention *t,
                                        const char *folder, unsigned *ret_count)
 {
-    /* '0' is the byte after '/'. The plus signs make SQLite search by path. */
-    struct sql *q =
-        sql_query(r,
-                  SELECT_FILES("NULL") "a.repo_id = ?1 AND a.path > ?2 || '/' AND a.path < ?2 || '0' "
-                                       "AND +a.doc IS NOT NULL ORDER BY +a.doc",
-                  t->repo_id, folder);
+    return files_take(sql_query(r, FOR_SCHEMA(r, FILES_BELOW), t->repo_id, folder), a, ret_count);
+}
 
-    return files_take(q, a, ret_count);
+const char *retention_next_folder(struct meta_reader *r, struct arena *a, const struct retention *t,
+                                  const char *parent, const char *after)
+{
+    /* No UTF-8 text has the byte 0xff. */
+    const char *path = sql_text(r, a,
+                                "SELECT path FROM artifact WHERE repo_id = ?1 AND path >= ?2 AND path < ?3 "
+                                "AND instr(substr(path, length(?4) + 1), '/') ORDER BY path LIMIT 1",
+                                t->repo_id, after ? arena_printf(a, "%s0", after) : parent,
+                                arena_printf(a, "%s\xff", parent), parent);
+    size_t length = strlen(parent);
+
+    return path ? arena_strndup(a, path, length + strcspn(path + length, "/")) : NULL;
+}
+
+/* A Conan revision has the maturity of its recipe's version. */
+static enum maturity maturity_of(struct arena *a, const char *type, const struct retention_file *file)
+{
+    struct written named =
+        package_of_file(a, type, file->path, (struct written){ file->package, file->version });
+
+    if (file_identify(a, type, file->path).is_prerelease) /* also the snapshot of a branch */
+        return MATURITY_PRERELEASE;
+    return version_maturity(package_rules(a, type, named.name), named.versions ? named.versions : "");
+}
+
+struct retention_facts retention_file_facts(struct arena *a, const char *type,
+                                            const struct retention_file *file)
+{
+    return (struct retention_facts){ .path = file->path,
+                                     .package = file->package,
+                                     .versions = &file->version,
+                                     .version_count = *file->version != 0,
+                                     .maturity = maturity_of(a, type, file),
+                                     .sha256 = file->sha256 };
+}
+
+/* artifact_get cannot tell, because it returns the original date of an imported file. */
+bool retention_file_has_changed(struct meta_reader *r, int64_t repo_id, const struct retention_file *file)
+{
+    return sql_exists(r, "SELECT 1 FROM artifact WHERE repo_id = ? AND path = ? AND modified_ms != ?",
+                      repo_id, file->path, file->changed_ms);
 }
 
 int64_t retention_serial(struct meta_reader *r)

@@ -6,22 +6,34 @@
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/repositories/repository.h"
 
+#define FOLDERS_TYPE "file" /* In other repositories, the format decides what a version is. */
+
+/* --- retention.c --- */
+
+/* Fills t->rules and t->warnings. Needs t->repo_id, t->repo and t->type. */
+void retention_rules_load(struct meta_reader *r, struct arena *a, const json_t *rules, struct retention *t);
+
 /* --- retention_patterns.c --- */
 
-/* The end of the character or the set, such as "[[:digit:]]", that begins at `at`. */
-const char *glob_element_end(const char *at);
 const char *glob_colon(const char *pattern); /* between an image's name and its tag; or NULL */
 bool glob_is_for_tags(const char *pattern);  /* TAG or NAME:TAG, and not a path */
 /* `value` is a pattern, a list of patterns, or NULL. Returns NULL after the last one. */
 const char *retention_pattern_at(const json_t *value, size_t index);
 
-/* True if `match`, `packages` and `versions` all match. */
+/* True if `packages`, `versions`, `folders` and `untagged` all match, and `match` matches any file. */
 bool retention_is_in_scope(const struct retention_rule *rule, const struct retention_facts *f);
-bool retention_is_excepted(const struct retention_rule *rule, const struct retention_facts *f);
-bool retention_excepts_digest(const struct retention *t, const unsigned char sha256[32]); /* in any rule */
+/* A file of the version that `match` does not select, or NULL. Signatures and checksums follow their files. */
+const char *retention_unmatched_file(const struct retention_rule *rule, const struct retention_facts *f);
+
+/* --- retention_upgrade.c --- */
+
+/* False for one of the `stored` rules that the repository has had since before 0.8.0. */
+bool retention_rule_is_dated(struct meta_reader *r, struct arena *a, int64_t repo_id, const json_t *stored,
+                             const json_t *rule);
 /* True for a `match` that the repository has had since before patterns could match tags. */
 bool retention_pattern_is_old(struct meta_reader *r, int64_t repo_id, const char *pattern);
-/* Call it when the rules change, after the repository has got its row in `retention`. */
+/* Call these when the rules change, after the repository has got its row in `retention`. */
 void retention_patterns_note(struct txn *t, int64_t repo_id, const json_t *old_rules, const json_t *rules);
+void retention_dated_rules_note(struct txn *t, int64_t repo_id, const json_t *old_rules, const json_t *rules);
 
 #endif

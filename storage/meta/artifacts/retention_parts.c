@@ -18,7 +18,7 @@ bool type_has_parts(const char *type)
 }
 
 /* Prefers a rule without keep_versions, which does not depend on how many builds are newer. */
-static void part_evaluate(const struct retention *t, const char *package, int64_t now_ms,
+static void part_evaluate(struct arena *a, const struct retention *t, const char *package, int64_t now_ms,
                           struct retention_part *p)
 {
     int64_t none_newer[RETENTION_RULES] = { 0 };
@@ -26,12 +26,16 @@ static void part_evaluate(const struct retention *t, const char *package, int64_
                                      .newer = none_newer,
                                      .changed_ms = p->changed_ms,
                                      .downloaded_ms = p->downloaded_ms,
+                                     .original_ms = p->original_ms,
+                                     .is_untagged = true,
                                      .package = package,
                                      .sha256 = p->sha256 };
 
     p->rule = retention_rule_for(t, &facts, now_ms);
     if (p->rule)
         return;
+    if (!p->hidden)
+        p->objection = retention_objection(a, t, &facts, now_ms);
     facts.newer = NULL;
     p->rule = retention_rule_for(t, &facts, now_ms);
     p->is_uncounted = p->rule != NULL;
@@ -44,8 +48,8 @@ unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct re
     unsigned n = 0;
     struct sql *q =
         sql_read(r, "SELECT a.path, b.store, b.key, a.size, a.modified_ms, b.sha256, "
-                    "a.doc IS NULL, instr(a.path, ?4) > 0, ifnull(d.day, 0), ifnull(d.used_ms, 0) "
-                    "FROM artifact a "
+                    "a.doc IS NULL, instr(a.path, ?4) > 0, ifnull(d.day, 0), ifnull(d.used_ms, 0), "
+                    "a.origin_ms FROM artifact a "
                     "JOIN blob b ON b.id = a.blob_id "
                     "LEFT JOIN download d ON d.repo_id = a.repo_id AND d.path = a.path "
                     "WHERE a.repo_id = ?1 AND a.path > ?2 AND a.path < ?3 ORDER BY a.path");
@@ -60,6 +64,7 @@ unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct re
                                     .changed_ms = sql_int(q, 4),
                                     .downloaded_ms = sql_int(q, 8) * DAY_MS,
                                     .used_ms = sql_int(q, 9),
+                                    .original_ms = sql_int(q, 10),
                                     .hidden = sql_int(q, 6) != 0,
                                     .version = sql_int(q, 7) != 0 };
         sql_digest(q, 5, p.sha256, sizeof p.sha256);
@@ -68,7 +73,7 @@ unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct re
         p.is_in_use = p.is_in_use || (!p.hidden && retention_excepts_digest(t, p.sha256));
         p.rested = p.changed_ms < now_ms - DAY_MS && !p.is_in_use;
         if (!p.version && p.rested)
-            part_evaluate(t, package, now_ms, &p);
+            part_evaluate(a, t, package, now_ms, &p);
         list = arena_grow(a, list, n, sizeof *list);
         list[n++] = p;
     }

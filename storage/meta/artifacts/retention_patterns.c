@@ -2,8 +2,7 @@
 /* Matches the patterns of retention rules (pantera/meta/artifacts/retention.h). A pattern that selects has
  * one subject: package names, versions, or paths. An exception can only keep data, so it matches any of them.
  *
- * In a hosted repository of images, a `match` like "TAG" or "NAME:TAG" is for tags. Up to 0.5.0 it was for
- * paths, and an upgrade must not delete more. So a pattern that was saved back then keeps that meaning. */
+ * In a hosted repository of images, a `match` like "TAG" or "NAME:TAG" is for tags. */
 #include <ctype.h>
 #include <fnmatch.h>
 #include <string.h>
@@ -15,13 +14,11 @@
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/identity.h"
 #include "storage/meta/artifacts/retention_internal.h"
-#include "storage/meta/sql.h"
-
-#define PATTERNS_SCHEMA "tag_change" /* came with the column tag_patterns */
 
 /* --- the forms of patterns --- */
 
-const char *glob_element_end(const char *at)
+/* The end of the character or the set, such as "[[:digit:]]", that begins at `at`. */
+static const char *glob_element_end(const char *at)
 {
     const char *end = *at == '[' ? strchr(at, ']') : NULL;
 
@@ -93,16 +90,61 @@ static bool version_is_selected(struct arena *a, const struct retention_rule *ru
     return !rule->versions;
 }
 
+static bool any_path_matches(const char *pattern, const struct retention_facts *f)
+{
+    for (unsigned i = 0; i < f->file_count; i++)
+        if (text_matches(pattern, f->files[i]->path))
+            return true;
+    return text_matches(pattern, f->path);
+}
+
+static bool is_companion(const char *type, const char *path)
+{
+    struct arena a;
+
+    arena_init(&a);
+    bool found = file_identify(&a, type, path).belongs_to != NULL;
+    arena_release(&a);
+    return found;
+}
+
+const char *retention_unmatched_file(const struct retention_rule *rule, const struct retention_facts *f)
+{
+    if (!rule->match || rule->matches_tags)
+        return NULL;
+    if (!text_matches(rule->match, f->path))
+        return f->path;
+    for (unsigned i = 0; i < f->own_count; i++)
+        if (!text_matches(rule->match, f->files[i]->path) && !is_companion(rule->type, f->files[i]->path))
+            return f->files[i]->path;
+    return NULL;
+}
+
+const char *retention_folder_of(struct arena *a, const struct retention_rule *rule, const char *path)
+{
+    if (!rule->folders || strcmp(rule->type, FOLDERS_TYPE) != 0)
+        return NULL;
+    for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
+        const char *folder = arena_strndup(a, path, (size_t)(slash - path));
+        if (fnmatch(rule->folders, folder, FNM_PATHNAME) == 0)
+            return folder;
+    }
+    return NULL;
+}
+
 bool retention_is_in_scope(const struct retention_rule *rule, const struct retention_facts *f)
 {
     struct arena a;
 
-    if (rule->match && !rule->matches_tags && !text_matches(rule->match, f->path))
+    if (rule->tagging != TAGGING_ANY && f->is_untagged != (rule->tagging == TAGGING_UNTAGGED))
+        return false;
+    if (rule->match && !rule->matches_tags && !any_path_matches(rule->match, f))
         return false;
     if ((rule->matches_tags || rule->versions) && f->version_count == 0)
         return false;
     arena_init(&a);
-    bool is_selected = !rule->packages || package_is_selected(&a, rule, f);
+    bool is_selected = (!rule->packages || package_is_selected(&a, rule, f)) &&
+                       (!rule->folders || retention_folder_of(&a, rule, f->path));
     for (unsigned i = 0; is_selected && i < f->version_count; i++)
         is_selected = version_is_selected(&a, rule, f->package, f->versions[i]);
     arena_release(&a);
@@ -150,9 +192,14 @@ bool retention_excepts_digest(const struct retention *t, const unsigned char sha
 
     for (const struct retention_rule *rule = t->rules; rule < t->rules + t->count; rule++)
         for (size_t i = 0; (pattern = retention_pattern_at(rule->except, i)); i++)
-            if (names_digest(pattern, sha256))
+            if (!rule->protects && names_digest(pattern, sha256))
                 return true;
     return false;
+}
+
+static bool names_file(const char *pattern, const char *path, const unsigned char sha256[32])
+{
+    return fnmatch(pattern, path, FNM_LEADING_DIR) == 0 || names_digest(pattern, sha256);
 }
 
 /* Clients write lib@1.0, lib:1.0 or lib==1.0, and names and versions can contain some of these signs too. */
@@ -161,9 +208,12 @@ static bool exception_matches(struct arena *a, const char *type, const char *pat
 {
     const char *title = package_title(a, type, f->package, f->path);
 
-    if (fnmatch(pattern, f->path, FNM_LEADING_DIR) == 0 || names_package(a, type, pattern, title) ||
-        names_version(a, type, pattern, f) || names_digest(pattern, f->sha256))
+    if (names_file(pattern, f->path, f->sha256) || names_package(a, type, pattern, title) ||
+        names_version(a, type, pattern, f))
         return true;
+    for (unsigned i = 0; i < f->file_count; i++)
+        if (names_file(pattern, f->files[i]->path, f->files[i]->sha256))
+            return true;
     for (const char *sign = pattern; (sign = strpbrk(sign, "@:= ")); sign++) {
         const char *name = arena_strndup(a, pattern, (size_t)(sign - pattern));
         if (names_package(a, type, name, title) && names_version(a, type, sign + strspn(sign, "@:= "), f))
@@ -183,36 +233,4 @@ bool retention_is_excepted(const struct retention_rule *rule, const struct reten
         is_excepted = exception_matches(&a, rule->type, pattern, f);
     arena_release(&a);
     return is_excepted;
-}
-
-/* --- patterns from before the upgrade --- */
-
-/* The patterns in the stored rules of the repository ?1 that match only paths. */
-#define OLD_PATTERNS                                                                                         \
-    "SELECT j.value ->> 'match' FROM repository r, json_each(r.config, '$.repo.retention') j WHERE r.id = "  \
-    "?1 "                                                                                                    \
-    "EXCEPT SELECT j.value FROM retention t, json_each(t.tag_patterns) j WHERE t.repo_id = ?1"
-
-bool retention_pattern_is_old(struct meta_reader *r, int64_t repo_id, const char *pattern)
-{
-    if (!reader_has(r, PATTERNS_SCHEMA))
-        return true;
-    return sql_exists(r, OLD_PATTERNS " INTERSECT SELECT ?2", repo_id, pattern);
-}
-
-void retention_patterns_note(struct txn *t, int64_t repo_id, const json_t *old_rules, const json_t *rules)
-{
-    struct arena *a = txn_arena(t);
-
-    if (!txn_has(t, PATTERNS_SCHEMA))
-        return;
-    check(
-        sql_do(
-            t,
-            "UPDATE retention SET tag_patterns = (SELECT json_group_array(n.value ->> 'match') "
-            "FROM json_each(?3) n WHERE n.value ->> 'match' IN (SELECT value FROM json_each(tag_patterns)) "
-            "OR NOT EXISTS (SELECT 1 FROM json_each(?2) o WHERE o.value ->> 'match' = n.value ->> 'match')) "
-            "WHERE repo_id = ?1",
-            "iss", repo_id, json_is_array(old_rules) ? json_text(a, json_deep_copy(old_rules)) : "[]",
-            json_text(a, json_deep_copy(rules))) == OK);
 }

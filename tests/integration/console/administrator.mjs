@@ -54,13 +54,17 @@ async function repositories() {
   await press('Save');
   await page.locator('[name=older_than][aria-invalid=true]').waitFor();
   await fill('Older than', '90 days');
+  await fill('Folders as versions', 'nightly/*');
+  await press('Add a rule');
+  await page.getByLabel('Never delete').last().check();
   await press('Preview');
   await see('Versions that these rules would delete now: 0');
   await inspect('retention');
   await press('Save');
   await see('Saved');
   await page.reload();
-  assert.match(await page.getByLabel('Older than').inputValue(), /^90/);
+  assert.match(await page.getByLabel('Older than').first().inputValue(), /^90/);
+  assert.ok(await page.getByLabel('Never delete').last().isChecked());
 
   // The form of a proxy tests the upstream, and what it saves can be changed.
   await page.goto(`${home}/console/new-repository?type=npm-proxy`);

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The retention rules of a repository, and the rows that they judge.
  * What:  `retention` in a repository's configuration is a list of rules (struct retention_rule).
- *        A version goes if one rule fits it in every point.
+ *        A version goes if one rule fits it in every point, and no rule with `protect` matches it.
  * Not:   what stays although a rule fits it (src/jobs/retention/verdict.c).
  * Words: a version is what the files of a package with the same version have in common. A file without a
- *        version is one by itself. It is as old as its last change.
+ *        version is one by itself. It was published with its earliest file.
  * Cost:  retention_changed finds the packages in which a rule can fit since a time, by indexes. A run costs
  *        what has changed or has come of age, not what the repository holds. Only where versions share parts,
  *        each run reads the rows of all packages.
@@ -27,16 +27,23 @@ struct meta_format;
 /* A name without a version number, such as the tag `stable` or a commit, has no maturity. */
 enum maturity { MATURITY_NONE, MATURITY_RELEASE, MATURITY_PRERELEASE };
 
+enum tagging { TAGGING_ANY, TAGGING_TAGGED, TAGGING_UNTAGGED };
+
 struct retention_rule {
+    unsigned number;                     /* its position in the configuration, from 1 */
     const char *type;                    /* of the repository */
-    const char *match;                   /* pattern for the path of the version's first file; NULL: any */
+    const char *match;                   /* pattern for the paths of the version's files; NULL: any */
     bool matches_tags;                   /* `match` is for the tags of images instead */
     const json_t *packages, *versions;   /* lists of patterns for the names that users see; NULL: any */
     const json_t *except;                /* patterns for what the rule leaves alone, or NULL */
     const char *older_than, *unused_for; /* as configured, or NULL */
     int64_t older_ms, unused_ms;
-    int64_t keep_versions;  /* 0: no matter how many versions are newer */
-    enum maturity maturity; /* from the key `prerelease`; NONE: any */
+    int64_t keep_versions;    /* 0: no matter how many versions are newer */
+    enum maturity maturity;   /* from the key `prerelease`; NONE: any */
+    enum tagging tagging;     /* from the key `untagged` */
+    const char *folders;      /* pattern for folders that each count as one version, or NULL */
+    bool protects;            /* it deletes nothing, and keeps what it matches from all other rules */
+    bool uses_original_dates; /* of imported files; false if it was saved before 0.8.0 */
 };
 
 struct retention {
@@ -55,6 +62,7 @@ struct retention {
 };
 
 struct retention_file {
+    const char *package;
     const char *path, *version; /* version "": none */
     const char *folder;         /* tells packages of the same name apart; without a version it is `path` */
     int64_t size, created_ms, changed_ms;
@@ -62,20 +70,35 @@ struct retention_file {
     int64_t serial;        /* rises with each commit of a file (retention_serial) */
     bool is_serial_exact;  /* false: an older release may have replaced the file after this serial */
     int64_t order_ms;      /* changed_ms, lowered if a later commit has an earlier date; only for ranks */
+    int64_t original_ms;   /* its date at the source of an import, or 0 */
+    bool is_undated;       /* it was imported without a date, so it can be much older than created_ms */
     unsigned char sha256[32];
 };
 
-/* What the rules ask about a version, a build or a part. */
+/* What the rules ask about a version, a build, a folder or a part. */
 struct retention_facts {
     const char *path; /* the first of its files */
     /* For each rule: how many of the versions or builds that the rule matches are newer. NULL for a part. */
     int64_t *newer;
+    int64_t *surely_newer; /* the same without those whose order is unknown; NULL: all orders are known */
     int64_t changed_ms, downloaded_ms;
+    int64_t original_ms; /* changed_ms, with imported files at their original dates; 0: the same */
     enum maturity maturity;
     const char *package;
     const char *const *versions; /* its version, or the former tags of a manifest; other parts have none */
     unsigned version_count;
-    const unsigned char *sha256; /* of its first file, which is the digest of an image */
+    const unsigned char *sha256;               /* of its first file, which is the digest of an image */
+    const struct retention_file *const *files; /* A part has none. */
+    unsigned file_count, own_count;            /* The files after own_count are derived from the version. */
+    bool is_untagged;    /* It is a part, which the plan deletes only if no tag needs it. */
+    int64_t untagged_ms; /* when it last lost a tag, or 0 */
+    /* For each rule with `folders`: the folder that contains it, or NULL. The array can be NULL too. */
+    const struct retention_folder **folders;
+};
+
+struct retention_folder {
+    struct retention_facts facts; /* only path, ranks and dates */
+    bool is_excepted; /* the rule's `except`, or a rule with `protect`, matches one of its files */
 };
 
 enum maturity version_maturity(const struct meta_format *rules, const char *version);
@@ -87,9 +110,10 @@ int64_t download_last_ms(struct meta_reader *r, int64_t repo_id, const char *pat
 
 /* Checks `retention` in a repository's configuration. BAD_REQUEST. */
 enum err retention_check(const json_t *rules, struct why *why);
-/* Appends a text to the array `warnings` for each pattern that will not do what it seems to say. */
-void retention_patterns_check(struct meta_reader *r, struct arena *a, const char *repo, const char *type,
-                              const json_t *rules, json_t *warnings);
+/* Compares valid rules with the stored files, and appends a text to the array `warnings` for each pattern that
+ * matches nothing, and for other likely mistakes. The repository need not exist. Too slow for a loop. */
+void retention_advise(struct meta_reader *r, struct arena *a, const char *repo, const char *type,
+                      const json_t *rules, json_t *warnings);
 void retention_understand(struct arena *a, json_t *rules);            /* see field_understand */
 void retention_needs(const json_t *rules, struct version_need *need); /* the marks of their keys */
 /* Reads the rules of a repository. The result and its strings are the arena's. NULL: it has none, or the
@@ -118,6 +142,14 @@ struct retention_file *retention_files(struct meta_reader *r, struct arena *a, c
 /* The files below a folder, in the order of publication. */
 struct retention_file *retention_below(struct meta_reader *r, struct arena *a, const struct retention *t,
                                        const char *folder, unsigned *ret_count);
+/* The first folder in `parent` ("" or "a/b/") that follows the folder `after` (or NULL), or NULL. */
+const char *retention_next_folder(struct meta_reader *r, struct arena *a, const struct retention *t,
+                                  const char *parent, const char *after);
+/* The names and the maturity of a single file, without dates or ranks. Borrows from `file`. */
+struct retention_facts retention_file_facts(struct arena *a, const char *type,
+                                            const struct retention_file *file);
+/* True if the file was written again since it was read. A deleted file has not changed. */
+bool retention_file_has_changed(struct meta_reader *r, int64_t repo_id, const struct retention_file *file);
 /* The serial of the last file that was committed to any repository. */
 int64_t retention_serial(struct meta_reader *r);
 /* Calls `each` for the files that are new since that serial. They have only version, folder and serial. */
@@ -133,9 +165,18 @@ struct retention_cursor {
 bool retention_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *suffix,
                     struct retention_cursor *at);
 bool retention_rule_matches(const struct retention_rule *rule, const struct retention_facts *f);
+bool retention_is_excepted(const struct retention_rule *rule, const struct retention_facts *f);
+bool retention_excepts_digest(const struct retention *t, const unsigned char sha256[32]); /* in any rule */
+/* The first rule with `protect` that matches, or NULL. */
+const struct retention_rule *retention_protector(const struct retention *t, const struct retention_facts *f);
+/* The folder that contains `path` and matches the rule's `folders`, or NULL. */
+const char *retention_folder_of(struct arena *a, const struct retention_rule *rule, const char *path);
 /* The first rule that fits in every point, or NULL. */
 const struct retention_rule *retention_rule_for(const struct retention *t, const struct retention_facts *f,
                                                 int64_t now_ms);
+/* If no rule fits only because of a protection or a doubt, returns that reason. Otherwise NULL. */
+const char *retention_reprieve(struct arena *a, const struct retention *t, const struct retention_facts *f,
+                               int64_t now_ms);
 /* Why no rule fits: "among the newest 5". */
 const char *retention_objection(struct arena *a, const struct retention *t, const struct retention_facts *f,
                                 int64_t now_ms);
@@ -151,16 +192,18 @@ struct retention_part {
     unsigned char sha256[32];
     int64_t size, changed_ms;
     int64_t downloaded_ms, used_ms; /* the day and the moment of the last use; 0: not known */
+    int64_t original_ms;            /* its date at the source of an import, or 0 */
     bool hidden, version;
     bool is_in_use; /* downloaded, or relied on by a push, within the last day; or `except` has its digest */
     bool rested;    /* neither changed nor downloaded for a day, so no push or pull is under way */
     const struct retention_rule *rule; /* NULL unless it has rested and a rule fits it */
+    const char *objection;             /* why no rule fits a visible part that has rested, or NULL */
     bool is_uncounted; /* `rule` has keep_versions, but no former tag tells how many builds are newer */
     bool is_expiring;  /* a preview sets this for a tag that the run would have deleted by now */
     /* From retention_builds_evaluate: */
     const char *build_of;   /* the tag whose earlier build this manifest is, or NULL */
     bool is_matched_by_tag; /* `rule` names a former tag, so its own parts go with it */
-    bool is_kept_build;     /* `keep_versions` keeps it for a former tag, even if it loses another tag */
+    bool is_kept_build;     /* a rule keeps it for a former tag, even if it loses another tag */
 };
 /* The parts and versions of a package, by path. */
 unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct retention *t,

@@ -1,0 +1,178 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The dates of versions, protecting rules, untagged images, folders, and the warnings about rules."""
+import pytest
+
+from command_line import Cli
+from fake_clock import stopped_replica
+from image_kinds import push, push_platforms
+from image_site import ImageSite
+from retention_site import import_aged, running_site_fixture, site_fixture
+
+__all__ = ["running_site_fixture", "site_fixture"]
+
+
+@pytest.fixture(name="cli")
+def cli_fixture(site, tmp_path):
+    return Cli(tmp_path, f"http://127.0.0.1:{site.node.api_port}").login()
+
+
+def going(site, *rules, key="version"):
+    return {row[key] for row in site.preview(*rules)["items"]}
+
+
+def reasons(site, *rules, kept="spared"):
+    return {row["version"]: row["reason"] for row in site.preview(*rules, kept=kept)["kept"]}
+
+
+def save(site, *rules):
+    return site.client.api("PATCH", f"/repositories/{site.repo}", {"repo": {"retention": rules}})
+
+
+def upload(site, *paths):
+    for path in paths:
+        site.send("PUT", path, path.encode())
+
+
+def tool(version, ending=".zip"):
+    return f"tool/{version}/tool-{version}{ending}"
+
+
+def test_a_late_file_does_not_displace_a_newer_version(site):
+    site.create("file")
+    upload(site, *map(tool, "12345"), tool(1, ".sbom"), tool(2, ".sbom"))
+    assert going(site, {"keep_versions": 2}) == {"3"}
+
+
+def test_imported_versions_have_their_original_dates(site):
+    site.create("file", retention=[{"older_than": "25d"}])
+    site.run()  # Later runs read only what has changed.
+    for version, days in (("10", 20), ("11", 10), ("8", 40), ("9", 30)):
+        import_aged(site.client, site.repo, tool(version), days)
+    assert going(site, {"keep_versions": 2}) == going(site, {"older_than": "25d"}) == {"8", "9"}
+    assert site.run()["progress"]["versions"] == 2
+
+
+@pytest.mark.parametrize("days", [None, 30], ids=["no dates", "equal dates"])
+def test_versions_in_unknown_order_stay_until_newer_ones_arrive(site, days):
+    site.create("file")
+    for version in ("10", "8", "9"):
+        import_aged(site.client, site.repo, tool(version), days)
+    upload(site, tool(11))
+    assert not going(site, {"keep_versions": 2})
+    assert "the order is unknown" in reasons(site, {"keep_versions": 2})["10"]
+    upload(site, tool(12))
+    assert going(site, {"keep_versions": 2}) == {"8", "9", "10"}
+
+
+def test_paths_apply_to_all_files_of_a_version(site, cli):
+    site.create("file")
+    paths = [tool(1, ending) for ending in ("-debug.zip", ".zip", ".zip.sha256")]
+    upload(site, *paths, tool(2, "-debug.zip"))
+    rule = {"keep_versions": 1}
+    assert tool(1) in reasons(site, rule | {"match": "*-debug.zip"})["1"]
+    assert not going(site, rule | {"except": [tool(1)]})
+    assert reasons(site, rule, {"protect": True, "match": tool(1)}) == {"1": "protected by rule 2"}
+    site.configure(retention=[rule | {"match": "*.zip"}])
+    listed = cli("retention", "show", site.repo, "--files")
+    assert [line.split()[-1] for line in listed.splitlines()[1:]] == paths
+
+
+def test_protected_releases_stay_with_their_earlier_images(site):
+    name = f"{site.create('docker')}/app"
+    with site.long_ago():
+        replaced = push_platforms(site.client, name, "1.0.0", "first")
+        site.client.must("POST", f"/repositories/{site.repo}/copy",
+                         {"to": site.repo, "package": "app", "version": replaced, "to_version": "sha-0"})
+        for tag in ("sha-1", "1.1.0-rc.1", "1.0.0"):
+            push_platforms(site.client, name, tag)
+    protection = {"protect": True, "prerelease": False}
+    assert going(site, protection, {"keep_versions": 1}) == {"sha-0", "sha-1"}
+    site.configure(retention=[{"older_than": "1d"}, protection])
+    assert site.run()["progress"]["versions"] == 3
+    site.run()
+    for reference in ("1.0.0", replaced):
+        ImageSite([site.node], None).pull(name, reference)
+
+
+def test_untagged_images_age_from_the_loss_of_their_tag(site):
+    name = f"{site.create('docker')}/app"
+    rule = {"untagged": True, "older_than": "5d"}
+    with site.long_ago():
+        loose = push(site.client, name, None)["digest"]
+        earlier, _ = (push_platforms(site.client, name, "main", build) for build in "12")
+    assert going(site, rule) == {loose}
+    assert reasons(site, rule, kept="all") == {"main": "no rule matches its tag",
+                                               earlier: "untagged: formerly 'main', had a tag within 5d"}
+    assert reasons(site, {"keep_versions": 5}, kept="all").keys() == {"main", earlier, loose}
+    assert going(site, rule | {"untagged": False}) == {"main"}
+
+    with stopped_replica(site.node) as db:
+        db.execute("UPDATE tag_change SET time_ms = time_ms - 6 * 86400000")
+    site.client.close()
+    assert going(site, rule) == {loose, earlier}
+    site.configure(retention=[rule])
+    site.run()
+    assert reasons(site, rule, kept="all").keys() == {"main"} and not going(site, rule)
+    ImageSite([site.node], None).pull(name, "main")
+
+
+def test_folders_count_as_versions(site):
+    def files(*numbers):
+        return {f"a/nightly/{n}/{name}" for n in numbers for name in ("x.zip", "x.zip.sig", f"logs/{n}.txt")}
+
+    rule = {"folders": "*/nightly/*", "keep_versions": 2}
+    others = {"a/nightly/README", "b/nightly/1/x.zip", "a/stable/1/x.zip"}
+    site.create("file", retention=[rule])
+    with site.long_ago():
+        upload(site, *others, *files(1), *files(9), *files(10), *files(11))
+    assert going(site, rule, key="path") == files(1, 9)
+    assert going(site, rule | {"except": ["9.txt"]}, key="path") == files(1)
+    assert going(site, rule, {"protect": True, "match": "*/11/x.zip"}, key="path") == files(1)
+    site.run()
+    upload(site, "a/nightly/11/late.txt", "a/nightly/12/other.zip")
+    assert going(site, {"folders": "a/nightly/*", "older_than": "5d"}, key="path") == files(10)
+    site.run()
+    assert set(filter(site.has, others | files(1, 9, 10, 11))) == others | files(11)
+
+
+def test_a_run_for_one_repository_leaves_the_others_and_the_schedule_alone(site, cli):
+    repos = []
+    for _ in range(2):
+        repos.append(site.create("file", retention=[{"keep_versions": 1}]))
+        upload(site, tool(1), tool(2))
+    with stopped_replica(site.node) as db:
+        db.execute("UPDATE job SET created_ms = created_ms - 3600000")
+    site.client.close()
+    next_run = site.show()["next_run"]
+    cli("retention", "run", repos[0])
+    assert [site.client.repo("GET", f"/{repo}/{tool(1)}").status for repo in repos] == [404, 200]
+    assert site.show()["next_run"] == next_run
+
+
+@pytest.mark.parametrize(("kind", "rules", "words"), [
+    ("docker", [{"except": ["1.*$"]}], 'which has entries like "lib:1.0"'),
+    ("maven", [{"packages": ["org.example.*"]}], 'which has entries like "org.example:lib"'),
+    ("docker", [{"except": ["1.*"]}, {}], "rule 2 can still delete"),
+    ("file", [{"match": "lib/*"}], 'use "folders"'),
+    ("maven", [{"folders": "org/*"}], "only to hosted file repositories"),
+    ("maven", [{"untagged": True}], "only to hosted docker repositories")])
+def test_saving_warns_about_likely_mistakes(site, kind, rules, words):
+    site.create(kind)
+    site.publish("1.0")
+    (warning,) = save(site, *(rule | {"keep_versions": 1} for rule in rules)).json()["warnings"]
+    assert words in warning
+
+
+def test_a_warning_admits_that_the_search_stopped_early(site):
+    site.create("file")
+    upload(site, *(f"{number:03}" for number in range(110)))
+    rule = {"older_than": "1d", "packages": ["109"] * 100}
+    assert site.preview(rule)["warnings"] == []
+    assert "too many to check" in save(site, *[rule] * 32).json()["warnings"][0]
+
+
+@pytest.mark.parametrize("keys", [{"protect": True}, {"folders": "nightly"}, {"folders": "nightly/*/"},
+                                  {"folders": "*", "match": "*.zip"}, {"untagged": True, "prerelease": True}])
+def test_rules_without_a_clear_meaning_are_rejected(site, keys):
+    response = save(site, keys | {"older_than": "1d"})
+    assert response.status == 400 and next(iter(keys)).encode() in response.body
