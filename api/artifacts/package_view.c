@@ -128,6 +128,7 @@ static void files_add(struct http_request *req, const struct repo *asked, const 
 {
     bool versioned = has_versions(v) || json_array_size(v->images); /* a proxy's layers have no version */
     bool has_allowed_file = false;
+    struct stored_policy *policy = stored_policy_on_loop(worker_of(req)->registry, &req->arena, member);
 
     for (unsigned i = 0; i < v->file_count; i++) {
         const struct package_file_row *f = &v->files[i];
@@ -149,8 +150,7 @@ static void files_add(struct http_request *req, const struct repo *asked, const 
         file = json_pack("{s:s, s:s, s:I, s:o}", "path", f->path, "name", path_file_name(f->path), "size",
                          (json_int_t)f->size, "checksums", artifacts_checksums(&f->digests));
         set_date(file, "published", f->created_ms);
-        struct cooldown_verdict verdict =
-            registry_file_verdict(worker_of(req)->registry, &req->arena, member, v->package, f);
+        struct cooldown_verdict verdict = stored_file_verdict(policy, v->package, f);
         set_refusal(file, &verdict);
         bool is_first_allowed = verdict.allowed && !has_allowed_file;
         if (is_first_allowed || !json_array_size(list))
@@ -244,15 +244,18 @@ static void decided_add(const struct cooldown_row_of *row, void *arg)
 /* Adds what the policy decides now, also about versions that are not cached. */
 static void blocks_add(struct http_request *req, const struct repo *member, const struct view *v)
 {
-    struct worker *w = worker_of(req);
+    struct stored_policy *policy = stored_policy_on_loop(worker_of(req)->registry, &req->arena, member);
     const char *version;
     json_t *item;
 
     json_object_foreach (v->versions, version, item) {
-        const struct asked_version asked = { v->package, version,
-                                             json_integer_value(json_object_get(v->released, version)),
-                                             v->files, v->file_count };
-        struct version_verdict decided = registry_version_verdict(w->registry, &req->arena, member, &asked);
+        const struct stored_version asked = { .package = v->package,
+                                              .version = version,
+                                              .released_ms =
+                                                  json_integer_value(json_object_get(v->released, version)),
+                                              .files = v->files,
+                                              .file_count = v->file_count };
+        struct version_verdict decided = stored_version_verdict(policy, &asked);
         set_refusal(item, &decided.verdict);
         if (decided.verdict.allowed && decided.blocked_files)
             json_object_set_new(item, "blockedFiles", json_integer(decided.blocked_files));

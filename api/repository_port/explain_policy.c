@@ -100,12 +100,20 @@ static void index_held_add(struct inquiry *q, const char *key)
     }
 }
 
+static struct stored_policy *member_policy(const struct inquiry *q)
+{
+    return stored_policy_on_loop(worker_of(q->req)->registry, &q->req->arena, q->member);
+}
+
 /* Adds a step if the version is held back. `released_ms` 0: a row of the cooldown has the date. */
 static bool refusal_add(const struct inquiry *q, const char *version, int64_t released_ms)
 {
-    const struct asked_version asked = { q->name, version, released_ms, q->files, q->file_count };
-    struct cooldown_verdict verdict =
-        registry_version_verdict(worker_of(q->req)->registry, &q->req->arena, q->member, &asked).verdict;
+    const struct stored_version asked = { .package = q->name,
+                                          .version = version,
+                                          .released_ms = released_ms,
+                                          .files = q->files,
+                                          .file_count = q->file_count };
+    struct cooldown_verdict verdict = stored_version_verdict(member_policy(q), &asked).verdict;
     char until[32];
 
     if (!verdict.allowed && !q->outcome->reason) {
@@ -123,8 +131,7 @@ static bool refusal_add(const struct inquiry *q, const char *version, int64_t re
 static void file_refusals_add(const struct inquiry *q)
 {
     for (const struct package_file_row *f = q->files; f < q->files + q->file_count; f++) {
-        struct cooldown_verdict verdict =
-            registry_file_verdict(worker_of(q->req)->registry, &q->req->arena, q->member, q->name, f);
+        struct cooldown_verdict verdict = stored_file_verdict(member_policy(q), q->name, f);
         if (!verdict.allowed && q->outcome->blocked_files++ < STEPS_MAX)
             explain(q->req, "policy", q->member->name, EXPLAIN_REFUSED, "the file %s is blocked: %s",
                     path_file_name(f->path), verdict.reason);

@@ -19,14 +19,14 @@ bool offers_name(struct offers *o, struct meta_reader *r, int64_t member_id,
 /* offers_name, and the policy allows the file's version. A refused version is shown, but is not "latest". */
 bool offers_version(struct offers *o, struct meta_reader *r, int64_t member_id,
                     const struct artifact_label *file);
-/* The reason of a block that refuses this tag or digest of an image, or NULL. Its age does not count. The
- * text is valid until the next question. */
+/* The reason of a block that refuses this tag or digest of an image, or NULL. The image need not be
+ * stored. The text is valid until the next question. */
 const char *offers_image_block(struct offers *o, struct meta_reader *r, int64_t member_id, const char *image,
                                const char *version);
 /* The latest of the member's stored versions that offers_version accepts, or "". */
 const char *offers_latest(struct offers *o, struct meta_reader *r, int64_t member_id,
                           const struct package_row *package);
-/* Counts the newest files of a stored package by whether a block rejects them. Their age does not count. */
+/* Counts the newest versions of a stored package by their verdict. The cooldown does not count. */
 struct block_tally {
     unsigned blocked, allowed;
 };

@@ -1,28 +1,49 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a download would get, for pages and explanations.
- * Threads:   the worker's loop. Check the lease afterwards.
- * Ownership: reasons belong to the arena. `member` is a hosted repository or a proxy. */
+/* Says whether a stored version can be downloaded, by running a download's own checks on its files. Pages,
+ * lists, searches and retention all ask here.
+ * Threads:   the reader's. On a loop, check the lease afterwards.
+ * Ownership: the arena's. A policy remembers the rules that it has read, so use it for one request, or for
+ *            one package of a job. */
 #ifndef PANTERA_REGISTRY_VERDICT_H
 #define PANTERA_REGISTRY_VERDICT_H
 
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/registry.h"
 
-/* Applies the blocks of the file's version, path, digest and upstream. Its age is its version's matter. */
-struct cooldown_verdict registry_file_verdict(struct registry *r, struct arena *a, const struct repo *member,
-                                              const char *package, const struct package_file_row *file);
+/* The rules of one hosted repository or proxy. */
+struct stored_policy;
+/* For jobs and the pool. `through` is the repository that clients pull from, because a group can add pull
+ * rules. If it is NULL, the pull rules of every group apply. A deleted repository rejects nothing. */
+struct stored_policy *stored_policy_open(struct meta_reader *r, struct arena *a, int64_t repo_id,
+                                         const char *through);
+/* For a worker's loop, until control returns to it. It uses the worker's caches, and skips the pull rules,
+ * which take too long for a loop. */
+struct stored_policy *stored_policy_on_loop(struct registry *r, struct arena *a, const struct repo *member);
 
-struct asked_version {
-    const char *package, *version;        /* version "": the files that have none */
-    int64_t released_ms;                  /* 0: unknown */
-    const struct package_file_row *files; /* stored files of the package; other versions are skipped */
+struct stored_version {
+    const char *package, *version; /* version "": the files that have none */
+    int64_t released_ms;           /* 0: the date of the stored files */
+    /* Files of other versions are skipped. Only `path` and `version` must be set. Images need no files. */
+    const struct package_file_row *files;
     unsigned file_count;
+    bool skips_cooldown, skips_pull_rules;
 };
 struct version_verdict {
-    struct cooldown_verdict verdict; /* a version with a file that clients can still install is allowed */
+    struct cooldown_verdict verdict; /* A version is allowed if clients can install one of its files. */
     unsigned blocked_files;
 };
-struct version_verdict registry_version_verdict(struct registry *r, struct arena *a,
-                                                const struct repo *member, const struct asked_version *asked);
+struct version_verdict stored_version_verdict(struct stored_policy *p, const struct stored_version *asked);
+
+/* One file's part of that verdict: the blocks of its version, path, digest and upstream. */
+struct cooldown_verdict stored_file_verdict(struct stored_policy *p, const char *package,
+                                            const struct package_file_row *file);
+
+/* Lets a list skip the versions of most packages. The cooldown and the pull rules do not count. */
+enum block_chance {
+    BLOCKS_NONE,
+    BLOCKS_POSSIBLE, /* There are blocks of upstreams or paths, which could match a file of any package. */
+    BLOCKS_NAMED,    /* A block or an advisory names the package, or may name one of its digests. */
+};
+enum block_chance stored_package_block_chance(struct stored_policy *p, const char *package);
 
 #endif

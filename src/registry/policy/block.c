@@ -10,7 +10,7 @@
 #include "pantera/meta/policy/file_name.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/registry/copy.h"
-#include "src/registry/policy/policy_view.h"
+#include "src/registry/policy/source.h"
 
 /* --- digests and upstreams --- */
 
@@ -40,49 +40,70 @@ static void on_block(const struct block *b, void *arg)
         s->err = fail(s->why, ERR_FORBIDDEN, "%.80s is blocked: %.130s", b->package, b->reason);
 }
 
-enum err digest_blocks_judge(struct meta_reader *r, int64_t repo_id, const struct digest_values *d,
-                             struct why *why)
+static struct policy_source source_of(struct registry *r)
 {
-    struct search s = { .repo_id = repo_id, .now_ms = clock_wall_ms(), .why = why };
+    return (struct policy_source){ .reader = r->worker->reader, .registry = r };
+}
+
+static enum err digests_check(struct policy_source *source, int64_t repo_id, const struct digest_values *d,
+                              struct why *why)
+{
+    uint64_t stamp = gen_get(GEN_BLOCK, gen_block_hash(BLOCK_DIGEST, "")) + 1; /* 0: never read */
+    uint64_t *all_allowed = source->registry ? &source->registry->all_digests : &source->all_digests;
     char hex[65];
 
+    if (!(d->kinds & DIGEST_SHA256) || *all_allowed == stamp)
+        return OK;
+    *all_allowed = blocks_exist(source->reader, BLOCK_DIGEST) ? 0 : stamp;
+    struct search s = { .repo_id = repo_id, .now_ms = clock_wall_ms(), .why = why };
     hex_encode(d->sha256, 32, hex);
-    blocks_of(r, BLOCK_DIGEST, hex, on_block, &s);
+    blocks_of(source->reader, BLOCK_DIGEST, hex, on_block, &s);
     return s.err;
+}
+
+static enum err url_check(struct policy_source *source, int64_t repo_id, const char *url, struct why *why)
+{
+    uint64_t stamp = gen_get(GEN_BLOCK, gen_block_hash(BLOCK_UPSTREAM, "")) + 1; /* 0: never read */
+    uint64_t *all_allowed = source->registry ? &source->registry->all_upstreams : &source->all_upstreams;
+    struct search s = { .repo_id = repo_id, .now_ms = clock_wall_ms(), .url = url, .why = why };
+
+    if (!url || *all_allowed == stamp)
+        return OK;
+    blocks_of(source->reader, BLOCK_UPSTREAM, NULL, on_block, &s);
+    *all_allowed = s.count ? 0 : stamp;
+    return s.err;
+}
+
+static enum err content_check(struct policy_source *source, int64_t repo_id, const struct digest_values *d,
+                              const char *remote_url, const char *final_url, struct why *why)
+{
+    enum err e = digests_check(source, repo_id, d, why);
+
+    if (e == OK)
+        e = url_check(source, repo_id, remote_url, why);
+    if (e == OK)
+        e = url_check(source, repo_id, final_url, why);
+    return e;
 }
 
 enum err digests_judge(struct registry *r, int64_t repo_id, const struct digest_values *d, struct why *why)
 {
-    uint64_t stamp = gen_get(GEN_BLOCK, gen_block_hash(BLOCK_DIGEST, "")) + 1; /* 0: never read */
-
-    if (!(d->kinds & DIGEST_SHA256) || r->all_digests == stamp)
-        return OK;
-    r->all_digests = blocks_exist(r->worker->reader, BLOCK_DIGEST) ? 0 : stamp;
-    return digest_blocks_judge(r->worker->reader, repo_id, d, why);
+    return content_judge(r, repo_id, d, NULL, NULL, why);
 }
 
 enum err upstream_judge(struct registry *r, int64_t repo_id, const char *url, struct why *why)
 {
-    uint64_t stamp = gen_get(GEN_BLOCK, gen_block_hash(BLOCK_UPSTREAM, "")) + 1; /* 0: never read */
-    struct search s = { .repo_id = repo_id, .now_ms = clock_wall_ms(), .url = url, .why = why };
+    struct policy_source source = source_of(r);
 
-    if (!url || r->all_upstreams == stamp)
-        return OK;
-    blocks_of(r->worker->reader, BLOCK_UPSTREAM, NULL, on_block, &s);
-    r->all_upstreams = s.count ? 0 : stamp;
-    return s.err;
+    return url_check(&source, repo_id, url, why);
 }
 
 enum err content_judge(struct registry *r, int64_t repo_id, const struct digest_values *d,
                        const char *remote_url, const char *final_url, struct why *why)
 {
-    enum err e = digests_judge(r, repo_id, d, why);
+    struct policy_source source = source_of(r);
 
-    if (e == OK)
-        e = upstream_judge(r, repo_id, remote_url, why);
-    if (e == OK)
-        e = upstream_judge(r, repo_id, final_url, why);
-    return e;
+    return content_check(&source, repo_id, d, remote_url, final_url, why);
 }
 
 enum err registry_listed_allowed(struct registry *r, const struct repo *proxy, const struct digest_values *d,
@@ -136,10 +157,11 @@ static bool verdicts_last(const struct policy_view *v)
 }
 
 /* Clears *lasts if the verdict can change without a new stamp. */
-static enum err name_judge(struct registry *r, const struct repo *repo, const struct judged_file *file,
-                           struct written subject, struct why *why, int64_t *ret_until_ms, bool *lasts)
+static enum err name_judge(struct policy_source *source, const struct repo *repo,
+                           const struct judged_file *file, struct written subject, struct why *why,
+                           int64_t *ret_until_ms, bool *lasts)
 {
-    struct policy_view *v = policy_view_get(r, repo, subject.name);
+    struct policy_view *v = policy_source_view(source, repo, subject.name, POLICY_RULES);
     struct cooldown_verdict verdict = policy_path_block_verdict(
         v, file->spares_descriptor ? file->path : NULL, subject.versions, clock_wall_ms());
     enum err err = OK;
@@ -153,8 +175,9 @@ static enum err name_judge(struct registry *r, const struct repo *repo, const st
     return err;
 }
 
-enum err file_judge(struct registry *r, const struct repo *repo, const struct judged_file *file,
-                    struct why *why, int64_t *ret_until_ms, bool *ret_lasts)
+enum err file_blocks_check(struct policy_source *source, const struct repo *repo,
+                           const struct judged_file *file, struct why *why, int64_t *ret_until_ms,
+                           bool *ret_lasts)
 {
     struct arena a;
     bool lasts = true;
@@ -163,16 +186,24 @@ enum err file_judge(struct registry *r, const struct repo *repo, const struct ju
     struct written subject =
         package_of_file(&a, repo->type, file->path, (struct written){ file->name, file->version });
     const char *path = file_second_name(&a, repo->type, file->path, subject.versions);
-    enum err err = content_judge(r, repo->id, file->digests, file->remote_url, file->final_url, why);
+    enum err err = content_check(source, repo->id, file->digests, file->remote_url, file->final_url, why);
 
     if (err == OK)
-        err = name_judge(r, repo, file, subject, why, ret_until_ms, &lasts);
+        err = name_judge(source, repo, file, subject, why, ret_until_ms, &lasts);
     if (err == OK && path)
-        err = name_judge(r, repo, file, (struct written){ path, "" }, why, ret_until_ms, &lasts);
+        err = name_judge(source, repo, file, (struct written){ path, "" }, why, ret_until_ms, &lasts);
     if (ret_lasts)
         *ret_lasts = lasts;
     arena_release(&a);
     return err;
+}
+
+enum err file_judge(struct registry *r, const struct repo *repo, const struct judged_file *file,
+                    struct why *why, int64_t *ret_until_ms, bool *ret_lasts)
+{
+    struct policy_source source = source_of(r);
+
+    return file_blocks_check(&source, repo, file, why, ret_until_ms, ret_lasts);
 }
 
 /* With `path`, a descriptor is spared. */

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides whether a repository would serve a stored file, for lists and searches (pantera/registry/offer.h).
- * They run on the thread pool, so this file uses only a reader of the metadata, and no state of a worker. */
+/* Tells lists and searches which stored packages a repository shows, and how to mark them
+ * (pantera/registry/offer.h). This file chooses the versions to ask about, and verdict.c answers. It runs on
+ * the thread pool, so it uses only a reader of the metadata. */
 #include "pantera/registry/offer.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "pantera/base/clock.h"
@@ -10,16 +12,18 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/artifacts/manifest.h"
-#include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/policy/third_party.h"
 #include "pantera/meta/repositories/settings.h"
-#include "src/registry/policy/policy_view.h"
+#include "pantera/registry/verdict.h"
+#include "src/registry/policy/source.h"
 
 struct offering_member {
     struct repo repo;
     struct group names; /* a proxy's own deny_upstream */
+    struct stored_policy *policy;
+    struct meta_reader *policy_reader;
 };
 
 struct offers {
@@ -28,7 +32,7 @@ struct offers {
     struct group group;              /* any other repository is its own only member */
     struct offering_member *members; /* NULL: nothing is read yet. Each is read when it is needed */
     json_t *ours;                    /* {package: true or false} */
-    struct policy_view *view;        /* of the last question */
+    struct policy_view *view;        /* of all packages, for offers_image_block */
 };
 
 struct offers *offers_new(struct arena *a, const char *repo)
@@ -48,23 +52,10 @@ static void offers_release(void *arg)
     arena_release(&o->scratch);
 }
 
-static bool repo_read(struct meta_reader *r, struct arena *a, const char *name, struct repo *ret)
-{
-    struct repository_row row;
-
-    if (repository_get(r, a, name, &row) != OK)
-        return false;
-    *ret = (struct repo){
-        .id = row.id, .name = name, .type = row.type, .config = json_in(a, json_loads(row.config, 0, NULL))
-    };
-    ret->settings = repo_settings_of(a, ret->config);
-    return true;
-}
-
 static void offers_load(struct offers *o, struct meta_reader *r)
 {
     struct arena *a = o->arena;
-    bool exists = repo_read(r, a, o->repo.name, &o->repo);
+    bool exists = policy_repo_read(r, a, o->repo.name, &o->repo);
 
     if (exists && repo_kind_of(o->repo.type) == REPO_GROUP) {
         o->group = group_resolve(r, a, o->repo.type, o->repo.config);
@@ -98,7 +89,7 @@ static const struct offering_member *member_load(struct offers *o, struct meta_r
 
     if (m->repo.id)
         return m;
-    if (!repo_read(r, o->arena, member->name, &m->repo))
+    if (!policy_repo_read(r, o->arena, member->name, &m->repo))
         return NULL;
     m->names = group_resolve(r, o->arena, m->repo.type, m->repo.config);
     return m;
@@ -186,17 +177,17 @@ bool offers_from_proxy(struct offers *o, struct meta_reader *r, int64_t member_i
     return member && member->proxy;
 }
 
-/* Sets o->view. False: the member is gone. */
-static bool offers_view_load(struct offers *o, struct meta_reader *r, int64_t member_id, const char *package)
+/* Sets o->view. Only the view of all packages has every blocked digest. False: the member is gone. */
+static bool offers_view_load(struct offers *o, struct meta_reader *r, int64_t member_id)
 {
     const struct group_member *member = offers_member(o, r, member_id);
     const struct offering_member *loaded = member ? member_load(o, r, member) : NULL;
 
     if (!loaded)
         return false;
-    if (!o->view || o->view->repo_id != member_id || strcmp(o->view->package, package) != 0) {
+    if (!o->view || o->view->repo_id != member_id) {
         policy_view_release(o->view);
-        o->view = policy_view_load(r, &loaded->repo, package, POLICY_FILES);
+        o->view = policy_view_load(r, &loaded->repo, "", POLICY_FILES);
     }
     return true;
 }
@@ -208,7 +199,7 @@ const char *offers_image_block(struct offers *o, struct meta_reader *r, int64_t 
     struct digest_values listed = { 0 };
     int64_t now_ms = clock_wall_ms();
 
-    if (!offers_view_load(o, r, member_id, "")) /* only the view of all packages has every blocked digest */
+    if (!offers_view_load(o, r, member_id))
         return NULL;
     arena_reset(&o->scratch);
     const char *question = arena_printf(&o->scratch, "%s %s", image, version);
@@ -221,165 +212,195 @@ const char *offers_image_block(struct offers *o, struct meta_reader *r, int64_t 
     return verdict.allowed ? NULL : verdict.reason;
 }
 
-/* Blocks name a file without a version by its path. */
-static struct written policy_subject(struct offers *o, const struct artifact_label *file)
-{
-    struct written subject = file_subject(o, file);
+/* --- versions --- */
 
-    return subject.versions && *subject.versions ? subject : (struct written){ file->path, "" };
+/* A list has many packages, so it checks a limited number of files or images of each. */
+static const unsigned CHECKS_MAX[] = { [BLOCKS_NONE] = 0, [BLOCKS_POSSIBLE] = 20, [BLOCKS_NAMED] = 1000 };
+enum { PULL_CHECKS_MAX = 10 };
+
+/* NULL: the member has left the group. */
+static struct stored_policy *member_policy(struct offers *o, struct meta_reader *r, int64_t member_id)
+{
+    const struct group_member *member = offers_member(o, r, member_id);
+
+    if (!member)
+        return NULL;
+    struct offering_member *m = &o->members[member - o->group.members];
+    if (m->policy_reader != r) {
+        m->policy = stored_policy_open(r, o->arena, member_id, o->repo.name);
+        m->policy_reader = r;
+    }
+    return m->policy;
 }
 
-/* A pull of a tag ends at a manifest, so the blocks of that manifest apply too. Needs the image's view. */
-static bool manifest_is_blocked(struct offers *o, struct meta_reader *r, const char *reference)
+/* An image that a pull rule rejects stays the latest, so that lists show its findings. */
+static bool version_is_allowed(const struct offers *o, struct stored_policy *policy,
+                               struct stored_version asked)
 {
-    struct arena *a = &o->scratch;
-    struct artifact_row row;
-    struct why why;
-    char hex[65];
-
-    if (!*type_versions(o->repo.type) ||
-        artifact_get(r, a, o->view->repo_id, image_reference_path(a, o->view->package, reference), &row) !=
-            OK)
-        return false;
-    hex_encode(row.digests.sha256, sizeof row.digests.sha256, hex);
-    return digest_blocks_judge(r, o->view->repo_id, &row.digests, &why) != OK ||
-           !policy_block_verdict(o->view, arena_printf(a, "sha256:%s", hex), clock_wall_ms()).allowed;
+    asked.skips_pull_rules = true;
+    asked.skips_cooldown = is_generic(o);
+    return stored_version_verdict(policy, &asked).verdict.allowed;
 }
 
 bool offers_version(struct offers *o, struct meta_reader *r, int64_t member_id,
                     const struct artifact_label *file)
 {
-    if (!offers_name(o, r, member_id, file))
-        return false;
-    struct written subject = policy_subject(o, file);
-    if (!offers_view_load(o, r, member_id, subject.name) || manifest_is_blocked(o, r, subject.versions))
-        return false;
-    if (is_generic(o) || !*subject.versions) /* no age applies */
-        return policy_block_verdict(o->view, subject.versions, clock_wall_ms()).allowed;
-    return policy_verdict_of(o->view, subject.versions, 0, NULL, clock_wall_ms()).allowed;
+    const struct package_file_row row = { .path = file->path, .version = file->version ? file->version : "" };
+    const struct stored_version asked = { .package = file->name ? file->name : file->path,
+                                          .version = row.version,
+                                          .files = &row,
+                                          .file_count = 1 };
+
+    return offers_name(o, r, member_id, file) && version_is_allowed(o, member_policy(o, r, member_id), asked);
 }
 
-struct latest_question {
+/* One package of one member, while a list describes it. */
+struct listed_package {
     struct offers *offers;
-    struct meta_reader *reader;
-    int64_t member_id;
+    struct stored_policy *policy;
     const char *name;
+    unsigned checks_max;
+    struct package_file_row *files; /* its newest, sorted by version; none if no block can apply */
+    unsigned file_count;
 };
 
-static bool version_is_offered(const char *version, const char *path, void *arg)
+static int files_by_version(const void *left, const void *right)
 {
-    const struct latest_question *q = arg;
+    const struct package_file_row *a = left, *b = right;
 
-    return offers_version(q->offers, q->reader, q->member_id,
-                          &(struct artifact_label){ .path = path, .name = q->name, .version = version });
+    return strcmp(a->version, b->version);
+}
+
+/* *ret is valid until the next question. False: the member has left the group. */
+static bool listed_package_read(struct offers *o, struct meta_reader *r, int64_t member_id,
+                                const struct package_row *package, struct listed_package *ret)
+{
+    const char *any_version = NULL;
+
+    *ret = (struct listed_package){ .offers = o,
+                                    .policy = member_policy(o, r, member_id),
+                                    .name = package->name };
+    if (!ret->policy)
+        return false;
+    arena_reset(&o->scratch);
+    ret->checks_max = CHECKS_MAX[stored_package_block_chance(ret->policy, package->name)];
+    if (!ret->checks_max || *type_versions(o->repo.type))
+        return true;
+    ret->files = arena_alloc(&o->scratch, ret->checks_max * sizeof *ret->files);
+    ret->file_count = package_files(r, &o->scratch, member_id, o->repo.type, &ret->name, &any_version,
+                                    ret->checks_max, ret->files);
+    qsort(ret->files, ret->file_count, sizeof *ret->files, files_by_version);
+    return true;
+}
+
+static bool version_can_be_latest(const char *version, const char *path, void *arg)
+{
+    const struct listed_package *p = arg;
+    const struct package_file_row only_file = { .path = path, .version = version };
+    struct stored_version asked = {
+        .package = p->name, .version = version, .files = p->files, .file_count = p->file_count
+    };
+
+    if (p->file_count && !bsearch(&only_file, p->files, p->file_count, sizeof *p->files, files_by_version)) {
+        asked.files = &only_file;
+        asked.file_count = 1;
+    }
+    return version_is_allowed(p->offers, p->policy, asked);
 }
 
 const char *offers_latest(struct offers *o, struct meta_reader *r, int64_t member_id,
                           const struct package_row *package)
 {
-    struct latest_question q = { o, r, member_id, package->name };
+    const struct artifact_label newest = { .path = package->path, .name = package->name };
+    struct listed_package p;
 
-    if (!*package->latest || version_is_offered(package->latest, package->path, &q))
+    if (!*package->latest || !offers_name(o, r, member_id, &newest) ||
+        !listed_package_read(o, r, member_id, package, &p))
+        return "";
+    if (version_can_be_latest(package->latest, package->path, &p))
         return package->latest;
-    return package_latest(r, o->arena, member_id, package->name, version_is_offered, &q);
+    return package_latest(r, o->arena, member_id, package->name, version_can_be_latest, &p);
 }
 
-static bool file_is_blocked(struct offers *o, struct meta_reader *r, int64_t member_id, const char *package,
-                            const struct package_file_row *file)
+/* --- the mark "blocked" --- */
+
+/* Returns false once further versions cannot change the mark. */
+static bool tally_add(struct block_tally *tally, const struct listed_package *p, struct stored_version asked)
 {
-    const struct artifact_label label = { .path = file->path, .name = package, .version = file->version };
-    struct written subject = policy_subject(o, &label);
-    struct why why;
-
-    if (digest_blocks_judge(r, member_id, &file->digests, &why) != OK)
-        return true;
-    if (!offers_view_load(o, r, member_id, subject.name))
-        return false;
-    return !policy_block_verdict(o->view, subject.versions, clock_wall_ms()).allowed;
+    asked.package = p->name;
+    asked.skips_cooldown = true;
+    struct version_verdict result = stored_version_verdict(p->policy, &asked);
+    tally->allowed += result.verdict.allowed;
+    tally->blocked += !result.verdict.allowed || result.blocked_files;
+    return !tally->allowed || !tally->blocked;
 }
 
-enum { FILES_MAX = 1000, GENERIC_FILES_MAX = 20 };
+static void versions_count(const struct listed_package *p, struct block_tally *tally)
+{
+    for (unsigned first = 0, end = 0; first < p->file_count; first = end) {
+        const struct package_file_row *files = &p->files[first];
+        while (end < p->file_count && files_by_version(files, &p->files[end]) == 0)
+            end++;
+        if (!*files->version && !is_generic(p->offers)) /* such as an index */
+            continue;
+        const struct stored_version asked = { .version = files->version,
+                                              .files = files,
+                                              .file_count = end - first };
+        if (!tally_add(tally, p, asked))
+            return;
+    }
+}
 
 struct image_walk {
-    struct offers *offers;
-    struct meta_reader *reader;
+    const struct listed_package *package;
     struct block_tally *tally;
     unsigned count;
 };
 
+/* Pull rules are slow to check. The walk applies them only while it looks for an image that is allowed. */
 static bool on_reference(const struct artifact_label *file, void *arg)
 {
     struct image_walk *walk = arg;
-    struct offers *o = walk->offers;
-    struct image_reference image = image_reference_at(&o->scratch, file->path);
+    struct image_reference image = image_reference_at(&walk->package->offers->scratch, file->path);
 
     if (!image.package)
         return true;
-    if (!policy_block_verdict(o->view, image.version, clock_wall_ms()).allowed ||
-        manifest_is_blocked(o, walk->reader, image.version))
-        walk->tally->blocked++;
-    else
-        walk->tally->allowed++;
-    return ++walk->count < FILES_MAX;
+    if (walk->count >= walk->package->checks_max && walk->tally->allowed)
+        return false;
+    const struct stored_version asked = { .version = image.version,
+                                          .skips_pull_rules =
+                                              walk->tally->allowed || walk->count >= PULL_CHECKS_MAX };
+    return tally_add(walk->tally, walk->package, asked) && ++walk->count < CHECKS_MAX[BLOCKS_NAMED];
 }
 
 /* A proxy's tags and manifests are not among the package's files, so this reads their folders. */
-static void image_blocks_count(struct offers *o, struct meta_reader *r, struct block_tally *tally)
+static void images_count(const struct listed_package *p, struct meta_reader *r, int64_t member_id,
+                         const char *latest, struct block_tally *tally)
 {
     static const char *const folders[] = { "_tags", "_manifests" };
 
+    if (*latest)
+        tally_add(tally, p, (struct stored_version){ .version = latest });
     for (size_t i = 0; i < sizeof folders / sizeof *folders; i++) {
-        struct image_walk walk = { o, r, tally, 0 };
-        const char *folder = arena_printf(&o->scratch, "%s/%s", o->view->package, folders[i]);
-        artifact_labels(r, o->view->repo_id, folder, false, on_reference, &walk);
+        struct image_walk walk = { .package = p, .tally = tally };
+        const char *folder = arena_printf(&p->offers->scratch, "%s/%s", p->name, folders[i]);
+        artifact_labels(r, member_id, folder, false, on_reference, &walk);
     }
-}
-
-/* False for most packages, whose files then need not be read. Generic files have a view for each path. */
-static bool may_have_blocks(struct offers *o, struct meta_reader *r, int64_t member_id,
-                            const struct package_row *package)
-{
-    const struct artifact_label newest = { .path = package->path, .name = package->name };
-
-    if (!offers_member(o, r, member_id))
-        return false;
-    if (is_generic(o))
-        return true;
-    if (!offers_view_load(o, r, member_id, file_subject(o, &newest).name))
-        return false;
-    if (o->view->block_count || o->view->digest_count)
-        return true;
-    /* The view does not know the digests of a proxy's manifests. */
-    return *type_versions(o->repo.type) && offers_from_proxy(o, r, member_id) &&
-           blocks_exist(r, BLOCK_DIGEST);
 }
 
 void offers_blocks_count(struct offers *o, struct meta_reader *r, int64_t member_id,
                          const struct package_row *package, struct block_tally *tally)
 {
-    const char *name = package->name, *any_version = NULL;
-    struct arena *a = &o->scratch;
+    struct listed_package p;
 
-    if (!may_have_blocks(o, r, member_id, package)) {
+    if (!listed_package_read(o, r, member_id, package, &p))
+        return;
+    if (*type_versions(o->repo.type))
+        images_count(&p, r, member_id, package->latest, tally);
+    else if (p.checks_max)
+        versions_count(&p, tally);
+    else
         tally->allowed++;
-        return;
-    }
-    arena_reset(a);
-    if (*type_versions(o->repo.type)) {
-        image_blocks_count(o, r, tally);
-        return;
-    }
-    unsigned limit = is_generic(o) ? GENERIC_FILES_MAX : FILES_MAX;
-    struct package_file_row *files = arena_alloc(a, limit * sizeof *files);
-    unsigned count = package_files(r, a, member_id, o->repo.type, &name, &any_version, limit, files);
-    for (const struct package_file_row *f = files; f < files + count; f++) {
-        if (!*f->version && !is_generic(o)) /* such as an index */
-            continue;
-        if (file_is_blocked(o, r, member_id, name, f))
-            tally->blocked++;
-        else if (file_is_content(a, o->repo.type, f->path))
-            tally->allowed++;
-    }
 }
 
 const char *block_tally_word(struct block_tally tally)

@@ -19,7 +19,7 @@
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/meta/setting.h"
 #include "pantera/meta/policy/third_party.h"
-#include "src/registry/policy/policy_view.h"
+#include "src/registry/policy/source.h"
 
 enum { UNSEEN_MOST = 1000, QUIET_MS = 5000 };
 
@@ -353,6 +353,20 @@ struct policy_view *policy_view_with_files(struct registry *r, const struct repo
                                            bool dates)
 {
     return view_get(r, repo, package, dates ? POLICY_FILES : POLICY_DIGESTS);
+}
+
+struct policy_view *policy_source_view(struct policy_source *source, const struct repo *repo,
+                                       const char *package, enum policy_scope scope)
+{
+    if (source->registry)
+        return view_get(source->registry, repo, package, scope);
+    struct policy_view *v = source->last_views[scope];
+    if (!v || strcmp(v->package, package) != 0) {
+        policy_view_release(v);
+        v = source->last_views[scope] = policy_view_load(source->reader, repo, package, scope);
+    }
+    atomic_fetch_add(&v->refs, 1);
+    return v;
 }
 
 bool policy_has_cooldown(struct registry *r, const struct repo *repo, const char *package)

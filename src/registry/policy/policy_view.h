@@ -105,11 +105,6 @@ int64_t policy_stored_date(const struct policy_view *v, const char *version,
                            const struct digest_values *listed, const char *path);
 const struct policy_block *policy_digest_block(const struct policy_view *v, const char *version,
                                                const struct digest_values *listed, int64_t now_ms);
-/* The same decision without a view, for the thread of any reader. `d` must have a SHA-256. */
-enum err digest_blocks_judge(struct meta_reader *r, int64_t repo_id, const struct digest_values *d,
-                             struct why *why);
-/* Descriptors, checksums and signatures are of no use without the files that they describe. */
-bool file_is_content(struct arena *a, const char *type, const char *path);
 
 /* While a witness is set, policy_judge and policy_known report their refusals to it. Per thread. */
 struct policy_witness {

@@ -56,6 +56,11 @@ enum err repository_get(struct meta_reader *r, struct arena *a, const char *name
     return found ? OK : ERR_NOT_FOUND;
 }
 
+const char *repository_name_of(struct meta_reader *r, struct arena *a, int64_t id)
+{
+    return sql_text(r, a, "SELECT name FROM repository WHERE id = ?", id);
+}
+
 void repository_each(struct meta_reader *r, const char *type, const char *q,
                      void (*each)(const char *name, const char *type, void *arg), void *arg)
 {

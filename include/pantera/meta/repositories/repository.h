@@ -31,6 +31,7 @@ const char *repository_aad(struct arena *a, int64_t id);
 enum err repo_name_check_for(const char *type, const char *name, struct why *why);
 /* NOT_FOUND. */
 enum err repository_get(struct meta_reader *r, struct arena *a, const char *name, struct repository_row *ret);
+const char *repository_name_of(struct meta_reader *r, struct arena *a, int64_t id); /* or NULL */
 /* Lists repositories whose type and name contain these substrings, by name. NULL: any; ASCII
  * case is ignored. Strings are valid until `each` returns. */
 void repository_each(struct meta_reader *r, const char *type, const char *q,
