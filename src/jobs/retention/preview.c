@@ -11,6 +11,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/eviction.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/fleet/need.h"
@@ -253,6 +254,10 @@ static void page_fill(struct preview *p)
     if (pause.summary && *type_versions(rules->type))
         json_array_append_new(p->page.warnings,
                               json_string(p->names_workloads ? pause.detail : pause.summary));
+    if (cache_keeps_vanished(reader, rules->repo_id))
+        json_array_append_new(p->page.warnings,
+                              json_string("because of cache.keep_vanished, a run deletes only the listed "
+                                          "files that the upstream still has"));
     if (parts_wait_for_upgrade(&judge))
         json_array_append_new(
             p->page.warnings,

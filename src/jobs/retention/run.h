@@ -48,6 +48,10 @@ void versions_confirm(
     struct run *r);                  /* sets `stays` of the versions that have changed since their verdicts */
 void versions_delete(struct run *r); /* empties the batch */
 
+/* --- only_copy.c --- */
+/* With cache.keep_vanished: sets `stays` of the batch's versions, unless upstream has all their files. */
+void only_copies_keep(struct run *r);
+
 /* --- unlist.c --- */
 /* Deletes the versions of the batch that a document lists, with their files, or sets their `stays`. */
 void listed_versions_delete(struct run *r);

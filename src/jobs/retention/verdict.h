@@ -58,8 +58,9 @@ struct judge { /* of one repository */
     int64_t now_ms;
     const atomic_bool *abandoned;    /* a preview or a collector sets it, because it cannot call job_step */
     const struct parts_order *order; /* of the request that a collector works for; NULL in a job */
-    json_t *own_marks;    /* {path: true}: the manifests whose deletion this run or request has begun */
-    bool names_workloads; /* reasons may show the fleet */
+    json_t *own_marks;     /* {path: true}: the manifests whose deletion this run or request has begun */
+    bool is_upstream_down; /* see only_copy.c */
+    bool names_workloads;  /* reasons may show the fleet */
     /* private */
     const struct format *format;
     const struct package_model *model;

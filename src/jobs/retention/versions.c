@@ -133,6 +133,7 @@ void versions_delete(struct run *r)
     struct version_batch *batch = &r->batch;
 
     if (batch->count > 0 && run_goes_on(r)) {
+        only_copies_keep(r);
         versions_confirm(r);
         struct freed freed = freed_begin(&r->judge, &batch->arena);
         for (unsigned i = 0; i < batch->count; i++)

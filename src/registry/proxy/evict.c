@@ -11,18 +11,16 @@
  *
  * A scan reads all rows of its proxies. So a pass frees a tenth of the quota more than it must, which makes
  * scans rare. A round has no stored state: a new leader plans its own. */
-#include "src/registry/proxy/evict.h"
-
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/base/work.h"
 #include "pantera/meta/backup.h"
-#include "pantera/meta/repositories/settings.h"
+#include "pantera/registry/presence.h"
 #include "pantera/registry/upkeep.h"
 #include "src/registry/proxy/flight.h"
 
-enum { CANDIDATES = 10000, CHECKS_AT_ONCE = 6 };
+enum { CANDIDATES = 10000 };
 #define ALL_PROXIES INT64_MAX
 #define HOUR_MS (3600ll * 1000)
 #define KEEP_VANISHED_MS (24 * HOUR_MS * 7) /* until upstream is asked again */
@@ -160,12 +158,10 @@ static void checks_cancel(struct periodic_run *run)
 
 static void batch_check(struct evictor *e)
 {
-    while (e->checked < e->item_count && e->checking < CHECKS_AT_ONCE && periodic_may_work(e->run)) {
+    while (e->checked < e->item_count && e->checking < PRESENCE_CHECKS_AT_ONCE && periodic_may_work(e->run)) {
         struct item *item = &e->items[e->checked++];
         const struct repo *repo = proxy_of(e, item->copy->repo_id);
-        if (repo && (!repo->settings->keep_vanished || !item->copy->url))
-            item->check.answer = PRESENCE_THERE;
-        else if (repo && presence_ask(&item->check, e->worker, repo, item->copy, on_checked))
+        if (repo && presence_ask(&item->check, e->worker, repo, item->copy, on_checked))
             e->checking++;
     }
     if (!e->checking)

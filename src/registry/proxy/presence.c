@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Asks upstream whether it still has a cached file, before a proxy with cache.keep_vanished evicts the copy.
+/* Asks upstream whether it still has a cached file, before a proxy with cache.keep_vanished deletes its copy.
  * It asks with HEAD. Some servers refuse that, as do URLs that are signed for GET: then it begins a GET and
  * cancels it after the headers. */
+#include "pantera/registry/presence.h"
+
 #include <stdio.h>
 #include <string.h>
 
-#include "src/registry/proxy/evict.h"
+#include "pantera/meta/repositories/settings.h"
 #include "src/registry/proxy/flight.h"
 
 static bool presence_submit(struct presence_check *c, const char *method);
@@ -86,7 +88,10 @@ bool presence_ask(struct presence_check *c, struct worker *w, const struct repo 
                   const struct cache_copy *copy, void (*done)(struct presence_check *c))
 {
     *c = (struct presence_check){ .worker = w, .repo = repo_ref_of(repo), .copy = copy, .done = done };
-    return presence_submit(c, "HEAD");
+    if (repo->settings->keep_vanished && copy->url)
+        return presence_submit(c, "HEAD");
+    c->answer = PRESENCE_THERE;
+    return false;
 }
 
 void presence_cancel(struct presence_check *c)

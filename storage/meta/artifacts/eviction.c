@@ -36,6 +36,28 @@ struct cache_size *cache_sizes(struct meta_reader *r, struct arena *a, unsigned 
 /* A file that upstream has removed is protected from eviction only while its proxy has `keep_vanished`. */
 #define KEEPING_PROXIES "SELECT id FROM repository WHERE json_extract(config, '$.repo.cache.keep_vanished')"
 
+bool cache_keeps_vanished(struct meta_reader *r, int64_t repo_id)
+{
+    return sql_exists(r, KEEPING_PROXIES " AND id = ?", repo_id);
+}
+
+struct cache_copy cache_copy_origin(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path)
+{
+    struct cache_copy copy = { .repo_id = repo_id, .path = path };
+    struct sql *q = sql_query(r,
+                              "SELECT a.content_type, u.remote, ifnull(u.asked, u.url) FROM artifact a "
+                              "JOIN upstream u USING (repo_id, path) WHERE repo_id = ? AND path = ?",
+                              repo_id, path);
+
+    if (sql_row(q)) {
+        copy.content_type = sql_str(q, 0, a);
+        copy.remote = sql_str(q, 1, a);
+        copy.url = sql_str(q, 2, a);
+    }
+    sql_end(q);
+    return copy;
+}
+
 struct candidate_search {
     const char *repo_ids;
     int64_t now_ms;

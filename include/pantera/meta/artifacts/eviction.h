@@ -31,6 +31,10 @@ struct cache_copy {
     const char *content_type; /* or NULL */
     const char *remote, *url; /* where it was fetched; NULL: not known */
 };
+/* What is needed to ask upstream about a copy; without its size and use. */
+struct cache_copy cache_copy_origin(struct meta_reader *r, struct arena *a, int64_t repo_id,
+                                    const char *path);
+bool cache_keeps_vanished(struct meta_reader *r, int64_t repo_id);
 /* At most `limit` copies of these proxies (a JSON array of ids), least recently used first, without the
  * images in use. Reads all their rows, so never call it on a loop. */
 struct cache_copy *eviction_candidates(struct meta_reader *r, struct arena *a, const char *repo_ids,

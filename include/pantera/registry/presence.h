@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the eviction (evict.c) needs in order to keep copies that upstream has lost.
- * Threads: the loop of the worker that runs the periodic work. */
-#ifndef REGISTRY_EVICT_H
-#define REGISTRY_EVICT_H
+/* Says whether a proxy can give up a cached file. With cache.keep_vanished, upstream must confirm that it
+ * still has the file. Eviction and retention both ask here, and delete only on PRESENCE_THERE.
+ * Threads: a worker's loop. */
+#ifndef PANTERA_REGISTRY_PRESENCE_H
+#define PANTERA_REGISTRY_PRESENCE_H
 
 #include "pantera/meta/artifacts/eviction.h"
-#include "src/registry/internal.h"
+#include "pantera/registry.h"
+#include "pantera/upstream.h"
+#include "pantera/worker/task.h"
 
-/* --- presence.c: asks upstream whether it still has a cached file --- */
+enum { PRESENCE_CHECKS_AT_ONCE = 6 };
 enum presence { PRESENCE_UNKNOWN, PRESENCE_THERE, PRESENCE_VANISHED };
 
 struct presence_check {
@@ -20,8 +23,8 @@ struct presence_check {
     bool running, canceled;
     void (*done)(struct presence_check *c);
 };
-/* Borrows `copy` until `done` runs, once and later. False: upstream cannot be asked, `answer` is UNKNOWN, and
- * `done` does not run. */
+/* Borrows `copy` until `done` runs, once and later. False: upstream need not or cannot be asked, so
+ * `answer` is already set, and `done` does not run. */
 bool presence_ask(struct presence_check *c, struct worker *w, const struct repo *repo,
                   const struct cache_copy *copy, void (*done)(struct presence_check *c));
 void presence_cancel(struct presence_check *c); /* if the check is running, `done` still runs */
