@@ -179,6 +179,8 @@ static void details_add(struct http_request *req, const struct repo *repo, const
     json_object_update_new(item, json_pack("{s:s*, s:s*, s:o}", "content_type", row.content_type, "origin",
                                            import_origin(reader, &req->arena, holder, path), "properties",
                                            properties_get(reader, holder, path)));
+    if (import_is_undated(reader, holder, path))
+        json_object_set_new(item, "undated", json_true());
 }
 
 static json_t *tree_item(struct http_request *req, const struct repo *repo, const char *folder,
@@ -312,6 +314,8 @@ static json_t *file_json(struct http_request *req, int64_t repo_id, const char *
                              "owner", row->owner, "origin", import_origin(reader, &req->arena, repo_id, path),
                              "checksums", artifacts_checksums(&row->digests));
 
+    if (import_is_undated(reader, repo_id, path))
+        json_object_set_new(json, "undated", json_true());
     if (import_label_get(reader, &req->arena, repo_id, path, &label) == OK)
         json_object_set_new(json, "imported", label_json(&label));
     return json;

@@ -242,8 +242,6 @@ static enum err headers_read(struct http_request *req, struct import *i, struct 
         e = mode_header(req, &i->mode, why);
     if (!e)
         e = origin_read(req, &req->arena, &i->origin, why);
-    if (i->origin && i->created_ms > 0)
-        json_object_set_new(i->origin, "ms", json_integer(i->created_ms));
     return e ? e
              : flag_header(req, "x-pantera-metadata-only", "X-Pantera-Metadata-Only", &i->metadata_only, why);
 }

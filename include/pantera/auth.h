@@ -253,6 +253,8 @@ bool may_see(const struct principal *p, const char *repo);
 bool may_catalog(const struct principal *p, const char *repo);
 bool may_repo_any(const struct principal *p, enum repo_action action); /* on "*" */
 bool may_everything(const struct principal *p);                        /* an administrator */
+/* The account has the scan permission and cannot publish anywhere, whatever the scope of its token. */
+bool principal_is_scanner(const struct principal *p);
 /* The object "permissions" in the answer of /auth/me; a new reference. */
 json_t *grants_describe(const struct principal *p);
 /* The principal's rights on repositories and images, by name; a new reference:

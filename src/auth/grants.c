@@ -465,6 +465,19 @@ bool may_catalog(const struct principal *p, const char *repo)
            holds(p->grants, REGISTRY, repo, "", REGISTRY_CATALOG);
 }
 
+bool principal_is_scanner(const struct principal *p)
+{
+    const unsigned publishing = REPO_WRITE | ON_IMAGE(IMAGE_PUSH | IMAGE_OVERWRITE);
+    const struct grants *g = p ? p->grants : NULL;
+
+    if (!g || g->everything || !(g->permissions >> PERM_SCAN_WRITE & 1) || g->anywhere & publishing)
+        return false;
+    for (size_t i = 0; i < g->count; i++)
+        if (g->list[i].kind != REGISTRY && g->list[i].actions & publishing)
+            return false;
+    return true;
+}
+
 bool may_repo_any(const struct principal *p, enum repo_action action)
 {
     return p && !p->scope && (p->grants->everything || (p->grants->anywhere & action));

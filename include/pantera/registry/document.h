@@ -397,7 +397,7 @@ struct document {
     const struct digest_values *expected; /* digest that upstream's bytes must have, or NULL */
     const struct reach *reach;            /* set by the registry, for DOCUMENT_FILTERED */
     bool is_transient; /* a proxy that has no copy keeps it for a minute at most, and does not store it */
-    bool is_for_scan;  /* set by the registry: reading a proxy's copy does not delay its eviction */
+    bool is_for_scan;  /* set by the registry, also for exports: the read does not delay an eviction */
 };
 
 /* Answers `req` with the document (ETag, conditions, HEAD, "Cache-Control: no-cache"), or calls

@@ -6,9 +6,10 @@
 
 #include "pantera/registry.h"
 
-/* True if a scanner reads an image. That is no use of it: otherwise regular scans would keep every image from
- * retention and eviction. */
+/* True if a scanner says that it reads an image for a scan. The pull rules and the record leave it out. */
 bool download_is_for_scan(const struct http_request *req, const struct repo *repo);
+/* False for exports and scans. They read everything, so they would keep it from retention and eviction. */
+bool download_is_use(const struct http_request *req);
 
 /* The request gets the file `path` of a hosted repository or a proxy. `name` and `version` are as in its row,
  * and may be NULL. The verbs that send files call this; a format only does for a version that it sends in

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The origin of an imported file: {from, ms?, overwrite}. A write with an origin replaces only files that
- * have one, unless `overwrite` is true. Clients see `ms` as the file's time of change. Retention and sweeps
- * keep counting from the write, because the downloads at the origin are not known. */
+ * have one, unless `overwrite` is true. `ms` is the file's publication date, and clients see it as the time
+ * of change. Without it, the file is undated. Sweeps and `unused_for` keep counting from the write, because
+ * the downloads at the origin are not known. */
 #ifndef PANTERA_REGISTRY_ORIGIN_H
 #define PANTERA_REGISTRY_ORIGIN_H
 

@@ -216,6 +216,9 @@ static bool item_next(struct import *im, struct import_item *ret)
             cli_tame(shown);
             cli_say("warning: %s is not in the export's list, so it cannot be verified", shown);
         }
+        const json_t *published = json_object_get(json_object_get(im->listed, ret->path), "published_ms");
+        if (published)
+            ret->created_ms = json_integer_value(published) > 0 ? json_integer_value(published) : -1;
         if (!ending || !text_has_suffix(ret->path, ending))
             return true;
         im->late = arena_grow(&im->cli->arena, im->late, im->late_count, sizeof *ret);

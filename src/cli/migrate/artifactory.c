@@ -249,6 +249,17 @@ static json_t *artifactory_files(struct migration *m, struct arena *a, const jso
     return good ? files : NULL;
 }
 
+/* A manifest is the file IMAGE/REFERENCE/manifest.json, and an index is called list.manifest.json. */
+static void manifest_date_note(struct migration *m, struct arena *a, const char *path, const json_t *file)
+{
+    if (!patterns_match("*/*/manifest.json */*/list.manifest.json", path, 0))
+        return;
+    const char *folder = arena_strndup(a, path, (size_t)(path_file_name(path) - 1 - path));
+    const char *reference = path_file_name(folder);
+    image_date_note(m->image_dates, arena_strndup(a, folder, (size_t)(reference - 1 - folder)), reference,
+                    json_integer_value(json_object_get(file, "created")));
+}
+
 /* A manifest without a tag is in no list of the protocol, but in a folder IMAGE/sha256:HEX or
  * IMAGE/sha256__HEX. */
 static json_t *artifactory_images(struct migration *m, struct arena *a, const json_t *entry)
@@ -260,6 +271,7 @@ static json_t *artifactory_images(struct migration *m, struct arena *a, const js
     json_array_foreach (files, i, file) {
         const char *path = text_replace(a, json_get_text(file, "path"), "/sha256__", "/sha256:"),
                    *end = strstr(path, "/sha256:");
+        manifest_date_note(m, a, path, file);
         if (!end || !text_has_suffix(path, "manifest.json"))
             continue;
         const char *name = arena_strndup(a, path, (size_t)(end - path));

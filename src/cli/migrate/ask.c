@@ -7,6 +7,7 @@
 
 #include "pantera/archive.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/scan_report.h"
 #include "src/cli/exchange.h"
 #include "src/cli/migrate/migrate.h"
 
@@ -30,6 +31,17 @@ static void read_headers(struct exchange *exchange)
     c->answer.digest = arena_strdup_or_null(c->arena, client_header(r, "docker-content-digest"));
 }
 
+/* Writes at most four headers. Copying or comparing a file is no use of it, so retention must not count it. */
+static void our_headers_add(struct arena *a, const struct question *q, const char **next)
+{
+    if (!q->header || strcmp(q->header, SCAN_PURPOSE_HEADER) != 0)
+        *next++ = "Pantera-Purpose: export";
+    if (q->published_ms)
+        *next++ = arena_printf(a, "X-Pantera-Artifact-Created: %lld", (long long)q->published_ms);
+    if (q->import)
+        import_origin_headers(q->import, a, next);
+}
+
 static struct answer question_send(struct cli *cli, struct arena *a, const struct question *q)
 {
     struct call c = { .exchange = { .retries = RETRIES, .to = q->to, .read_headers = read_headers },
@@ -38,9 +50,9 @@ static struct answer question_send(struct cli *cli, struct arena *a, const struc
     struct why why = { "" };
 
     check(!q->ours || asprintf(&bearer, "Authorization: Bearer %s", cli->token) >= 0);
-    const char *headers[5] = { q->header ? q->header : "Accept: */*", bearer ? bearer : q->authorization };
-    if (q->import)
-        import_origin_headers(q->import, a, &headers[2]);
+    const char *headers[7] = { q->header ? q->header : "Accept: */*", bearer ? bearer : q->authorization };
+    if (q->ours)
+        our_headers_add(a, q, &headers[2]);
     buf_init(&c.exchange.body, ANSWER_BYTES);
     c.exchange.request =
         (struct client_request){ .method = q->method ? q->method : "GET",

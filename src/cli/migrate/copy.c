@@ -228,11 +228,13 @@ static void files_copy(struct migration *m, struct import *im, struct arena *a, 
 
 static void images_copy(struct migration *m, struct import *im, struct arena *a, const json_t *entry)
 {
+    json_t *dates = m->image_dates = json_in(a, json_object());
     json_t *images = m->server->images(m, a, entry), *untagged;
     struct registry_end from = old_registry(m, a, entry);
     struct arena of_image;
     const char *name;
 
+    m->image_dates = NULL;
     arena_init(&of_image);
     json_object_foreach (images, name, untagged) {
         if (im->stop) {
@@ -240,6 +242,7 @@ static void images_copy(struct migration *m, struct import *im, struct arena *a,
             continue;
         }
         struct image image = image_read(&from, &of_image, name, untagged);
+        json_object_update(image.dates, json_object_get(dates, name));
         image_push(im, &image);
         arena_release(&of_image);
     }

@@ -8,6 +8,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/manifest.h"
 #include "src/cli/migrate/export_gaps.h"
 #include "src/cli/migrate/images.h"
 
@@ -17,7 +18,38 @@ static void text_export(struct export_run *x, const char *path, const char *text
         x, (struct exported){ .path = path, .text = text, .is_generated = true, .is_needed = is_needed });
 }
 
+/* `field`: a date of the inventory's file. 0: the file was imported without a date. */
+static int64_t stored_date(const json_t *file, const char *field)
+{
+    return json_flag_at(file, "undated") ? 0 : rfc3339_ms(json_get_text(file, field));
+}
+
 /* --- images: one OCI layout for each name --- */
+
+/* A tag was published when it last moved. `references`: an object whose keys are tags or digests. */
+static void dates_add(struct image *image, json_t *references, const struct inventory *here)
+{
+    const char *reference;
+    json_t *unused;
+
+    json_object_foreach (references, reference, unused) {
+        const json_t *file =
+            json_object_get(here->by_path, image_reference_path(image->arena, image->name, reference));
+        json_object_set_new(image->dates, reference, json_integer(stored_date(file, "modified")));
+    }
+}
+
+/* Returns a new reference, or NULL if there is nothing to say. */
+static json_t *annotations_of(const struct image *image, const char *digest, const char *tag)
+{
+    int64_t published_ms = json_integer_value(json_object_get(image->dates, tag ? tag : digest));
+    char text[32];
+    const char *date = published_ms > 0 ? clock_rfc3339(published_ms, text) : NULL;
+
+    if (!tag && !date)
+        return NULL;
+    return json_pack("{s:s*, s:s*}", OCI_TAG_ANNOTATION, tag, OCI_CREATED_ANNOTATION, date);
+}
 
 static json_t *descriptor_of(const struct image *image, const char *digest, const char *tag)
 {
@@ -25,7 +57,7 @@ static json_t *descriptor_of(const struct image *image, const char *digest, cons
 
     return json_pack("{s:s, s:s, s:I, s:o*}", "mediaType", json_get_text(manifest, "type"), "digest", digest,
                      "size", (json_int_t)json_string_length(json_object_get(manifest, "text")), "annotations",
-                     tag ? json_pack("{s:s}", OCI_TAG_ANNOTATION, tag) : NULL);
+                     annotations_of(image, digest, tag));
 }
 
 static const char *layout_index(const struct image *image)
@@ -149,6 +181,10 @@ static void images_export(struct export_run *x, const struct inventory *here)
         json_object_foreach (references, reference, file)
             json_array_append_new(list, json_string(reference));
         struct image image = (x->is_cache ? cached_image_read : image_read)(&from, &a, name, list);
+        if (!x->is_cache) { /* A cache knows only when an image was first pulled. */
+            dates_add(&image, image.tags, here);
+            dates_add(&image, image.manifests, here);
+        }
         image_export(x, &image);
         arena_release(&a);
     }
@@ -166,7 +202,7 @@ static void stored_export(struct export_run *x, const json_t *item, const char *
                                       .url = url,
                                       .sha256 = json_string_value(
                                           json_object_get(json_object_get(item, "checksums"), "sha256")),
-                                      .time_ms = rfc3339_ms(json_get_text(item, "created")) });
+                                      .time_ms = stored_date(item, "created") });
 }
 
 static const char *index_text(struct export_run *x, struct arena *a, const char *path, bool is_packed)

@@ -22,7 +22,7 @@ struct exported {
     const char *path; /* below the folder */
     const char *url, *text;
     const char *sha256; /* or NULL */
-    int64_t time_ms;    /* 0: now */
+    int64_t time_ms;    /* when it was published; 0: unknown */
     bool is_generated;  /* see export_list.h */
     bool is_needed;     /* also if the earlier export had it */
 };

@@ -118,6 +118,8 @@ static void allowed_export(struct export_run *x, const struct exported *e, const
                         json_pack("{s:s, s:o*, s:o*}", "sha256", e->sha256, "earlier",
                                   is_earlier ? json_true() : NULL, "generated",
                                   e->is_generated ? json_true() : NULL));
+    if (e->url && !e->is_generated)
+        json_object_set_new(json_object_get(x->files, e->path), "published_ms", json_integer(e->time_ms));
 }
 
 void file_export(struct export_run *x, struct exported e)

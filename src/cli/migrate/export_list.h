@@ -2,10 +2,12 @@
 /* The list of digests in an exported folder. `export --since` reads it to leave out what was carried before,
  * and `import` to notice damage on the way.
  *
- *     {"repository": NAME, "files": {PATH: {"sha256": HEX, "earlier"?: true, "generated"?: true}}}
+ *     {"repository": NAME,
+ *      "files": {PATH: {"sha256": HEX, "published_ms"?: N, "earlier"?: true, "generated"?: true}}}
  *
  * An "earlier" file belongs to the repository, but was in an earlier export. A "generated" file is an index
- * or a layer, which a repository does not list as a file. */
+ * or a layer, which a repository does not list as a file. The date is listed because copying a folder can
+ * change the dates of its files. It is 0 if it is unknown. */
 #ifndef SRC_CLI_MIGRATE_EXPORT_LIST_H
 #define SRC_CLI_MIGRATE_EXPORT_LIST_H
 

@@ -3,6 +3,7 @@
  * of its images stay. */
 #include <string.h>
 
+#include "pantera/base/clock.h"
 #include "pantera/base/scan_report.h"
 #include "pantera/base/text.h"
 #include "src/cli/migrate/images.h"
@@ -259,11 +260,16 @@ static json_t *digests_read(struct migration *m, struct arena *a, const char *pr
     const json_t *artifacts = list_read(
         m, a,
         arena_printf(a, "/projects/%s/repositories/%s/artifacts?with_accessory=true", project, encoded));
-    json_t *digests = json_in(a, json_array()), *artifact, *accessory;
+    json_t *digests = json_in(a, json_array()), *artifact, *accessory, *tag;
     size_t i, k;
 
     json_array_foreach (artifacts, i, artifact) {
         json_array_append(digests, json_object_get(artifact, "digest"));
+        image_date_note(m->image_dates, image, json_get_text(artifact, "digest"),
+                        rfc3339_ms(json_get_text(artifact, "push_time")));
+        json_array_foreach (json_object_get(artifact, "tags"), k, tag)
+            image_date_note(m->image_dates, image, json_get_text(tag, "name"),
+                            rfc3339_ms(json_get_text(tag, "push_time")));
         json_array_foreach (json_object_get(artifact, "accessories"), k, accessory)
             json_array_append(digests, json_object_get(accessory, "digest"));
     }

@@ -10,6 +10,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/scan_report.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/manifest.h"
 
 #define ACCEPT_MANIFESTS                                                                                     \
     "Accept: application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, "          \
@@ -309,6 +310,7 @@ struct image image_new(struct registry_end *from, struct arena *a, const char *n
                            .tags = json_in(a, json_object()),
                            .manifests = json_in(a, json_object()),
                            .blobs = json_in(a, json_object()),
+                           .dates = json_in(a, json_object()),
                            .withheld = json_in(a, json_object()),
                            .errors = json_in(a, json_array()) };
 }
@@ -403,6 +405,17 @@ static void layers_push(struct import *im, struct registry_end *to, const struct
         import_run(im, &s.source);
 }
 
+static bool is_undated_here(struct import *im, const struct image *image, const char *reference)
+{
+    struct arena *a = image->arena;
+    const char *path = percent_encode(a, image_reference_path(a, image->name, reference), false);
+    const char *url =
+        arena_printf(a, "/repositories/%s/artifact?path=%s", percent_encode(a, im->repo, false), path);
+    struct answer got = api_ask(im->cli, a, "GET", url, NULL);
+
+    return json_flag_at(answer_json(a, &got), "undated");
+}
+
 static void manifest_push(struct import *im, struct registry_end *to, const struct image *image,
                           const char *reference, const char *digest)
 {
@@ -419,7 +432,10 @@ static void manifest_push(struct import *im, struct registry_end *to, const stru
         return;
     }
     struct answer got = registry_ask(to, a, path, (struct question){ .method = "HEAD" });
-    if (got.status == 200 && got.digest && strcmp(got.digest, digest) == 0) {
+    bool is_present = got.status == 200 && got.digest && strcmp(got.digest, digest) == 0;
+    bool needs_date = !is_present || is_undated_here(im, image, reference);
+    int64_t published_ms = needs_date ? image_published_ms(image, reference, digest) : 0;
+    if (is_present && !published_ms) {
         im->present++;
         return;
     }
@@ -427,6 +443,7 @@ static void manifest_push(struct import *im, struct registry_end *to, const stru
         to, a, path,
         (struct question){ .method = "PUT",
                            .import = im,
+                           .published_ms = published_ms,
                            .header = arena_printf(a, "Content-Type: %s", json_get_text(manifest, "type")),
                            .body = json_string_value(text),
                            .body_size = json_string_length(text) });

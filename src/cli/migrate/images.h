@@ -7,6 +7,8 @@
 #include "src/cli/migrate/migrate.h"
 
 #define OCI_TAG_ANNOTATION "org.opencontainers.image.ref.name"
+#define OCI_CREATED_ANNOTATION "org.opencontainers.image.created"
+int64_t oci_created_ms(const char *text);
 
 struct registry_end {
     struct cli *cli;
@@ -36,8 +38,9 @@ struct image {
     struct arena *arena;
     const char *name;
     json_t *tags;      /* {TAG: DIGEST} */
-    json_t *manifests; /* {DIGEST: {type, text}}; each comes after the manifests that it lists */
+    json_t *manifests; /* {DIGEST: {type, text, built_ms?}}; each comes after the manifests that it lists */
     json_t *blobs;     /* {DIGEST: size} */
+    json_t *dates;     /* {TAG or DIGEST: when it was pushed to the source, in ms}, as far as known */
     json_t *errors;    /* texts: what could not be read */
     json_t *withheld;  /* {TAG or DIGEST: the reason} */
     bool no_referrers; /* the registry lacks the referrers API */
@@ -46,8 +49,15 @@ struct image image_new(struct registry_end *from, struct arena *a, const char *n
 void image_add(struct image *image, const char *reference, const char *type); /* a tag or a digest */
 /* Reads all tags, the digests in `untagged`, the platforms of each index, and all referrers. */
 struct image image_read(struct registry_end *from, struct arena *a, const char *name, const json_t *untagged);
-/* Sends what im->repo lacks: the layers by the import's jobs, then manifests, then tags. */
+/* Sends what im->repo lacks: the layers by the import's jobs, then manifests, then tags. It also
+ * adds the dates that an earlier import has left out. */
 void image_push(struct import *im, const struct image *image);
+
+/* --- image_dates.c --- */
+/* Adds to migration.image_dates, which may be NULL. */
+void image_date_note(json_t *dates, const char *image, const char *reference, int64_t published_ms);
+/* The date of a tag or digest that leads to the manifest `digest`. 0: unknown. It may ask the source. */
+int64_t image_published_ms(const struct image *image, const char *reference, const char *digest);
 
 /* --- layouts.c --- */
 const char *layout_blob_path(struct arena *a, const char *folder, const char *digest);

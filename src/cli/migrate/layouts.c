@@ -33,18 +33,20 @@ struct answer layout_file(struct arena *a, const char *path)
 }
 
 /* Some tools write NAME:TAG, but all images of a layout get one name here. */
-static void tag_add(struct image *image, const char *reference, const char *digest)
+static void tag_add(struct image *image, const char *reference, const char *digest, int64_t published_ms)
 {
     const char *tag = strrchr(reference, ':') ? strrchr(reference, ':') + 1 : reference;
     const char *taken = json_get_text(image->tags, tag);
 
-    if (*taken && strcmp(taken, digest) != 0)
+    if (*taken && strcmp(taken, digest) != 0) {
         json_array_append_new(image->errors,
                               json_sprintf("%s: two images have the tag %s, so %s is left untagged; use a "
                                            "separate layout for each image name",
                                            image->name, tag, digest));
-    else
-        json_object_set_new(image->tags, tag, json_string(digest));
+        return;
+    }
+    json_object_set_new(image->tags, tag, json_string(digest));
+    json_object_set_new(image->dates, tag, json_integer(published_ms));
 }
 
 static void layout_import(struct import *im, struct arena *a, const char *folder, const char *name)
@@ -61,10 +63,14 @@ static void layout_import(struct import *im, struct arena *a, const char *folder
             json_sprintf("%s: index.json is missing, is not valid JSON, or has no \"manifests\" list", name));
     json_array_foreach (json_object_get(index, "manifests"), i, descriptor) {
         const char *digest = json_get_text(descriptor, "digest");
-        const char *tag = json_get_text(json_object_get(descriptor, "annotations"), OCI_TAG_ANNOTATION);
+        const json_t *annotations = json_object_get(descriptor, "annotations");
+        const char *tag = json_get_text(annotations, OCI_TAG_ANNOTATION);
+        int64_t published_ms = oci_created_ms(json_get_text(annotations, OCI_CREATED_ANNOTATION));
+        if (published_ms > json_integer_value(json_object_get(image.dates, digest)))
+            json_object_set_new(image.dates, digest, json_integer(published_ms));
         image_add(&image, digest, json_get_text(descriptor, "mediaType"));
         if (*tag && json_object_get(image.manifests, digest))
-            tag_add(&image, tag, digest);
+            tag_add(&image, tag, digest, published_ms);
     }
     image_push(im, &image);
 }

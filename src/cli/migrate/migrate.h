@@ -32,6 +32,8 @@ struct migration {
     int64_t failed; /* errors and differences; each was printed */
     bool rereads;   /* the plan is only compared with an earlier one */
     bool quiet;     /* errors are counted, but not printed */
+    json_t
+        *image_dates; /* if set, old_server.images adds {IMAGE: {TAG or DIGEST: when it was pushed, in ms}} */
     /* Of verify: */
     int64_t compared, accepted, skipped;
     json_t *skipped_kinds; /* {what was not compared: how many} */
@@ -67,6 +69,7 @@ struct question {
     const char *authorization, *header; /* whole lines, or NULL */
     bool ours;                          /* to Pantera, with the session's token */
     const struct import *import;        /* the request is part of this import, or NULL */
+    int64_t published_ms;               /* of the imported file; 0: unknown */
     const char *body;
     size_t body_size;
     FILE *to; /* takes the body of a 200, or NULL */
@@ -174,7 +177,7 @@ const char *file_package(struct arena *a, const json_t *entry, const char *path)
 const char *npm_package_of(struct arena *a, const char *path); /* of a tarball; NULL: it is another file */
 /* The files of a repository here. */
 struct inventory {
-    json_t *by_path;   /* {PATH: {size, created, modified, checksums, content_type, origin, properties}} */
+    json_t *by_path;   /* {PATH: {size, created, modified, checksums, origin, undated, properties, ...}} */
     json_t *by_digest; /* {SHA-256 or SHA-1: [PATH]} */
     json_t *folders;   /* their paths */
 };

@@ -5,7 +5,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
-#include "src/cli/migrate/migrate.h"
+#include "src/cli/migrate/images.h"
 
 #define REST "/service/rest/v1"
 enum { UNUSED_DAYS_MAX = 366 };
@@ -233,33 +233,46 @@ static json_t *nexus_files(struct migration *m, struct arena *a, const json_t *e
     return pages_read(m, "assets", entry, files, file_add) ? files : NULL;
 }
 
-static void image_add(json_t *images, const json_t *component)
+static void component_add(json_t *images, const json_t *component)
 {
     json_object_set_new(images, json_get_text(component, "name"), json_array());
 }
 
-/* A manifest without a tag is no component, but it is an asset v2/IMAGE/manifests/DIGEST. */
-static void manifest_add(json_t *images, const json_t *asset)
+/* Each tag and digest is an asset v2/IMAGE/manifests/REFERENCE. */
+static void manifest_asset_add(json_t *files, const json_t *asset)
 {
-    const char *path = json_get_text(asset, "path"), *end = strstr(path, "/manifests/sha256:");
+    if (patterns_match("v2/?*/manifests/?* /v2/?*/manifests/?*", json_get_text(asset, "path"), 0))
+        file_add(files, asset);
+}
 
-    if (!end || !patterns_match("v2/?*/manifests/sha256:* /v2/?*/manifests/sha256:*", path, 0))
+/* Notes the date, and adds digests, because a manifest without a tag is no component. */
+static void manifest_add(struct migration *m, struct arena *a, json_t *images, const json_t *file)
+{
+    const char *path = json_get_text(file, "path") + strlen("v2/"), *reference = path_file_name(path);
+    const char *ending = arena_printf(a, "/manifests/%s", reference);
+
+    if (!text_has_suffix(path, ending))
         return;
-    const char *name = path + (*path == '/') + strlen("v2/");
-    size_t n = end > name ? (size_t)(end - name) : 0;
-    if (!json_object_getn(images, name, n))
-        json_object_setn_new(images, name, n, json_array());
-    json_array_append_new(json_object_getn(images, name, n), json_string(path_file_name(path)));
+    const char *name = text_without_suffix(a, path, ending);
+    image_date_note(m->image_dates, name, reference, json_integer_value(json_object_get(file, "created")));
+    if (!patterns_match("sha256:*", reference, 0))
+        return;
+    if (!json_object_get(images, name))
+        json_object_set_new(images, name, json_array());
+    json_array_append_new(json_object_get(images, name), json_string(reference));
 }
 
 static json_t *nexus_images(struct migration *m, struct arena *a, const json_t *entry)
 {
-    json_t *images = json_in(a, json_object());
+    json_t *images = json_in(a, json_object()), *manifests = json_in(a, json_array()), *file;
+    size_t i;
 
-    return pages_read(m, "components", entry, images, image_add) &&
-                   pages_read(m, "assets", entry, images, manifest_add)
-               ? images
-               : NULL;
+    if (!pages_read(m, "components", entry, images, component_add) ||
+        !pages_read(m, "assets", entry, manifests, manifest_asset_add))
+        return NULL;
+    json_array_foreach (manifests, i, file)
+        manifest_add(m, a, images, file);
+    return images;
 }
 
 static const char *nexus_url(struct migration *m, struct arena *a, const json_t *entry)

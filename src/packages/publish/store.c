@@ -11,6 +11,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/import.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/repository.h"
@@ -248,15 +249,19 @@ static bool is_in_other_store(struct publication *p, const struct repo *repo, co
 }
 
 /* Retention must not delete what a client has just pushed again. So a tag gets a new date, and an idle part
- * needs a commit that expects it, which notes a use. Imports change nothing when they are repeated.
+ * needs a commit that expects it, which notes a use. A repeated import only adds a missing date.
  * Returns true if the held file needs a commit. */
 static bool held_refresh(struct publication *p, const struct repo *repo, struct named *n)
 {
     const char *tags_folder = type_versions(repo->type);
 
-    if (!*tags_folder || !p->req || p->origin)
+    if (!*tags_folder || !p->req)
         return false;
-    if (strstr(n->file.path, tags_folder)) {
+    bool adds_date =
+        json_object_get(p->origin, "ms") && import_is_undated(p->worker->reader, repo->id, n->file.path);
+    if (p->origin && !adds_date)
+        return false;
+    if (adds_date || strstr(n->file.path, tags_folder)) {
         if (strcmp(repo->settings->write_policy, "never") == 0)
             return false; /* the leader would refuse the write, but a repeated push is no error */
         n->held = false;

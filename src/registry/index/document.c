@@ -634,7 +634,7 @@ static void gather_open(struct gather *g, const struct repo *repo)
     members_of(r, &g->arena, repo, g->document.package, g->document.owns, &members);
     g->members = members;
     members_explain(g->req, repo, &members, g->document.package);
-    g->document.is_for_scan = g->req && download_is_for_scan(g->req, repo);
+    g->document.is_for_scan = g->req && !download_is_use(g->req);
     g->may_conceal = members_may_conceal(repo);
     g->strict = repository_kind(repo) == REPO_GROUP && !repo->settings->partial_indexes;
     g->sources = arena_alloc(&g->arena, (members.count + 1) * sizeof *g->sources);

@@ -114,9 +114,10 @@ static void serve_count(const struct serve *s)
 {
     const struct repo *proxy = serve_member(s);
 
-    if (!proxy || s->req->explanation || download_is_for_scan(s->req, proxy))
+    if (!proxy || s->req->explanation)
         return;
-    downloads_note_fetched(s->worker->registry->downloads, proxy->id, s->want.path, s->want.hidden);
+    if (download_is_use(s->req))
+        downloads_note_fetched(s->worker->registry->downloads, proxy->id, s->want.path, s->want.hidden);
     if (!s->want.hidden)
         download_recorder_note(s->req, proxy, s->want.path, s->want.package, s->want.version);
 }

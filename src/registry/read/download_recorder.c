@@ -127,14 +127,27 @@ static void tallies_take(struct shard *s, enum tally_state state, unsigned most)
 
 /* --- noting --- */
 
-bool download_is_for_scan(const struct http_request *req, const struct repo *repo)
+static bool purpose_is(const struct http_request *req, const char *word)
 {
     const char *purpose = http_header(req, "pantera-purpose");
 
-    if (!purpose || strcmp(purpose, "scan") != 0)
-        return false;
-    bool has_images = *type_versions(repo->type) != 0;
-    return has_images && may(req->principal, PERM_SCAN_WRITE);
+    return purpose && strcmp(purpose, word) == 0;
+}
+
+static bool is_declared_scan(const struct http_request *req)
+{
+    return may(req->principal, PERM_SCAN_WRITE) && purpose_is(req, "scan");
+}
+
+bool download_is_for_scan(const struct http_request *req, const struct repo *repo)
+{
+    return is_declared_scan(req) && *type_versions(repo->type);
+}
+
+/* Any reader can declare an export, because that gives no access and hides nothing from the record. */
+bool download_is_use(const struct http_request *req)
+{
+    return !purpose_is(req, "export") && !is_declared_scan(req) && !principal_is_scanner(req->principal);
 }
 
 void download_recorder_note(const struct http_request *req, const struct repo *repo, const char *path,
@@ -202,7 +215,7 @@ bool download_note_use(struct http_request *req, const struct repo *repo, const 
 
     if (entry_get(r, repo->id, path, &entry) != OK)
         return false;
-    if (!req->explanation && !download_is_for_scan(req, repo))
+    if (!req->explanation && download_is_use(req))
         downloads_note(r->downloads, entry, req->method == HTTP_M_GET);
     warm_release(entry);
     return true;

@@ -513,10 +513,9 @@ static void get_count(struct http_request *req, const struct repo *repo, struct 
 {
     explain(req, repository_kind(repo) == REPO_PROXY ? "cache" : "storage", repo->name, EXPLAIN_PASSED,
             "has '%.200s', %lld bytes", entry->path, (long long)entry->row.size);
-    if (download_is_for_scan(req, repo))
-        return;
-    downloads_note(worker_of(req)->registry->downloads, entry,
-                   req->method == HTTP_M_GET && !req->explanation);
+    if (download_is_use(req))
+        downloads_note(worker_of(req)->registry->downloads, entry,
+                       req->method == HTTP_M_GET && !req->explanation);
     if (req->method == HTTP_M_GET && !entry->row.hidden)
         download_recorder_note(req, repo, entry->path, entry->row.name, entry->row.version);
 }

@@ -579,8 +579,8 @@ static void row_renew(struct txn *t, const struct put *p)
 
     if (write_policy_refuses(t, &file, &(struct why){ "" }) == OK)
         (void)sql_do(t, /* older schemas lack the serial */
-                     "UPDATE artifact SET modified_ms = max(modified_ms + 1, ?), replaced_serial = ? "
-                     "WHERE repo_id = ? AND path = ?",
+                     "UPDATE artifact SET modified_ms = max(modified_ms + 1, ?1), replaced_serial = ?2, "
+                     "origin_ms = iif(origin IS NULL, NULL, ?1) WHERE repo_id = ?3 AND path = ?4",
                      "iiis", txn_date(t), counter_next(t, "artifact_doc"), p->repo_id, p->path);
 }
 

@@ -12,6 +12,14 @@ const char *import_origin(struct meta_reader *r, struct arena *a, int64_t repo_i
     return sql_text(r, a, "SELECT origin FROM artifact WHERE repo_id = ? AND path = ?", repo_id, path);
 }
 
+bool import_is_undated(struct meta_reader *r, int64_t repo_id, const char *path)
+{
+    return reader_has(r, ORIGIN_SCHEMA) && sql_exists(r,
+                                                      "SELECT 1 FROM artifact WHERE repo_id = ? AND path = ? "
+                                                      "AND origin IS NOT NULL AND origin_ms IS NULL",
+                                                      repo_id, path);
+}
+
 struct file_origin origin_parse(const json_t *args)
 {
     const json_t *origin = json_object_get(args, "origin");
@@ -40,7 +48,8 @@ void origin_write(struct txn *t, int64_t repo_id, const char *path, struct file_
 
     if (txn_has(t, ORIGIN_SCHEMA))
         check(sql_do(t,
-                     "UPDATE artifact SET origin = ?1, origin_ms = nullif(?2, 0) "
+                     "UPDATE artifact SET origin = ?1, origin_ms = nullif(?2, 0), "
+                     "created_ms = iif(?2 > 0, ?2, created_ms) "
                      "WHERE repo_id = ?3 AND path = ?4 AND ifnull(origin, ?1) IS NOT NULL",
                      "siis", origin.from, ms, repo_id, path) == OK);
 }

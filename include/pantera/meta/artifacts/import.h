@@ -29,6 +29,8 @@ enum err import_get(struct meta_reader *r, struct arena *a, int64_t repo_id, con
                     struct import_session *ret);
 /* Where the present bytes of a file were imported from, or NULL. */
 const char *import_origin(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path);
+/* True if an import wrote the file without its publication date. */
+bool import_is_undated(struct meta_reader *r, int64_t repo_id, const char *path);
 bool import_sweep_due(struct meta_reader *r, int64_t before_ms);
 
 #endif
