@@ -265,7 +265,8 @@ enum block_chance stored_package_block_chance(struct stored_policy *p, const cha
         return BLOCKS_NAMED;
     if (type_is_proxy(type) && blocks_exist(r, BLOCK_UPSTREAM))
         return BLOCKS_POSSIBLE;
-    if (type_names_paths(type) && blocks_exist(r, type_family(p->arena, type)))
+    if (type_names_paths(type) &&
+        (blocks_exist(r, type_family(p->arena, type)) || blocks_exist(r, BLOCK_DIGEST)))
         return BLOCKS_POSSIBLE;
     return BLOCKS_NONE;
 }
