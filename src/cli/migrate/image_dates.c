@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds out when a tag or a manifest was published, because retention needs to know which are the newest. The
  * source's own date comes first. The registry protocol has none, so the image's build date stands in. */
-#include <string.h>
-
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "src/cli/migrate/images.h"
@@ -45,17 +43,16 @@ static int64_t config_created_ms(const struct image *image, const char *digest)
 /* An image can inherit a date from its base image, so the latest date counts. */
 static int64_t manifest_built_ms(const struct image *image, const char *digest)
 {
-    json_t *known = json_object_get(image->manifests, digest), *member;
-    size_t i;
+    json_t *known = json_object_get(image->manifests, digest);
 
     if (!known || json_object_get(known, "built_ms"))
         return json_integer_value(json_object_get(known, "built_ms"));
     const json_t *manifest = json_in(image->arena, json_loads(json_get_text(known, "text"), 0, NULL));
-    int64_t built_ms =
-        later(oci_created_ms(json_get_text(json_object_get(manifest, "annotations"), OCI_CREATED_ANNOTATION)),
-              config_created_ms(image, json_get_text(json_object_get(manifest, "config"), "digest")));
-    json_array_foreach (json_object_get(manifest, "manifests"), i, member)
-        built_ms = later(built_ms, manifest_built_ms(image, json_get_text(member, "digest")));
+    const struct oci_parts parts = oci_parts_of(manifest);
+    const char *annotated = json_get_text(json_object_get(manifest, "annotations"), OCI_CREATED_ANNOTATION);
+    int64_t built_ms = later(oci_created_ms(annotated), config_created_ms(image, parts.config.digest));
+    for (size_t i = 0; i < parts.members.count; i++)
+        built_ms = later(built_ms, manifest_built_ms(image, oci_list_at(parts.members, i).digest));
     json_object_set_new(known, "built_ms", json_integer(built_ms));
     return built_ms;
 }

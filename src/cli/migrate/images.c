@@ -13,9 +13,7 @@
 #include "pantera/meta/artifacts/manifest.h"
 
 #define ACCEPT_MANIFESTS                                                                                     \
-    "Accept: application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, "          \
-    "application/vnd.docker.distribution.manifest.list.v2+json, "                                            \
-    "application/vnd.docker.distribution.manifest.v2+json"
+    "Accept: " TYPE_OCI_INDEX ", " TYPE_OCI_MANIFEST ", " TYPE_DOCKER_LIST ", " TYPE_DOCKER_MANIFEST
 enum { DEPTH_MAX = 16, TOKEN_MS = 30000 }; /* a registry's token lasts at least 60 seconds */
 
 /* --- requests --- */
@@ -162,32 +160,28 @@ static bool is_elsewhere(const struct image *image, const char *digest)
                .status == 404;
 }
 
-static void blob_add(struct image *image, const json_t *descriptor)
+static void blob_add(struct image *image, struct oci_descriptor blob)
 {
-    const char *digest = json_get_text(descriptor, "digest");
-
-    if (!descriptor || (json_array_size(json_object_get(descriptor, "urls")) && is_elsewhere(image, digest)))
+    if (!blob.json ||
+        (json_array_size(json_object_get(blob.json, "urls")) && is_elsewhere(image, blob.digest)))
         return;
-    if (image_digest_valid(digest))
-        json_object_set_new(image->blobs, digest,
-                            json_integer(json_integer_value(json_object_get(descriptor, "size"))));
+    if (image_digest_valid(blob.digest))
+        json_object_set_new(image->blobs, blob.digest, json_integer(blob.size));
     else
-        image_error(image, digest, "only SHA-256 digests can be copied");
+        image_error(image, blob.digest, "only SHA-256 digests can be copied");
 }
 
 static void manifest_read(struct image *image, const char *reference, const char *type, unsigned depth);
 
-static void descriptors_read(struct image *image, const json_t *descriptors, unsigned depth)
+static void descriptors_read(struct image *image, struct oci_list manifests, unsigned depth)
 {
-    const json_t *descriptor;
-    size_t i;
-
-    json_array_foreach (descriptors, i, descriptor)
-        if (image_digest_valid(json_get_text(descriptor, "digest")))
-            manifest_read(image, json_get_text(descriptor, "digest"), json_get_text(descriptor, "mediaType"),
-                          depth + 1);
+    for (size_t i = 0; i < manifests.count; i++) {
+        const struct oci_descriptor manifest = oci_list_at(manifests, i);
+        if (image_digest_valid(manifest.digest))
+            manifest_read(image, manifest.digest, manifest.media_type, depth + 1);
         else
-            image_error(image, json_get_text(descriptor, "digest"), "only SHA-256 digests can be copied");
+            image_error(image, manifest.digest, "only SHA-256 digests can be copied");
+    }
 }
 
 /* Registries without this API keep signatures under tags like "sha256-...", which are copied like others. */
@@ -204,27 +198,25 @@ static void referrers_read(struct image *image, const char *digest, unsigned dep
     image->no_referrers = status == 404 || status == 400 || status == 405 || status == 406 || status == 501;
     if (status != 200 && !image->no_referrers)
         image_error(image, digest, arena_printf(image->arena, "its signatures cannot be listed: %s", error));
-    descriptors_read(image, referrers, depth);
+    descriptors_read(image, (struct oci_list){ referrers, json_array_size(referrers) }, depth);
 }
 
 static bool lists_withheld_manifest(const struct image *image, const json_t *index)
 {
-    const json_t *descriptor;
-    size_t i;
+    const struct oci_list members = oci_parts_of(index).members;
 
-    json_array_foreach (json_object_get(index, "manifests"), i, descriptor)
-        if (json_object_get(image->withheld, json_get_text(descriptor, "digest")))
+    for (size_t i = 0; i < members.count; i++)
+        if (json_object_get(image->withheld, oci_list_at(members, i).digest))
             return true;
     return false;
 }
 
 static bool has_blocked_layer(const struct image *image, const json_t *manifest)
 {
-    const json_t *layer;
-    size_t i;
+    const struct oci_list layers = oci_parts_of(manifest).layers;
 
-    json_array_foreach (json_object_get(manifest, "layers"), i, layer) {
-        const char *digest = json_get_text(layer, "digest");
+    for (size_t i = 0; i < layers.count; i++) {
+        const char *digest = oci_list_at(layers, i).digest;
         const char *path = arena_printf(image->arena, "%s/blobs/%s", image->name, digest);
         if (image_digest_valid(digest) &&
             registry_ask(image->from, image->arena, path, (struct question){ .method = "HEAD" }).status ==
@@ -236,13 +228,12 @@ static bool has_blocked_layer(const struct image *image, const json_t *manifest)
 
 static void parts_read(struct image *image, const json_t *manifest, unsigned depth)
 {
-    const json_t *layer;
-    size_t i;
+    const struct oci_parts parts = oci_parts_of(manifest);
 
-    descriptors_read(image, json_object_get(manifest, "manifests"), depth);
-    blob_add(image, json_object_get(manifest, "config"));
-    json_array_foreach (json_object_get(manifest, "layers"), i, layer)
-        blob_add(image, layer);
+    descriptors_read(image, parts.members, depth);
+    blob_add(image, parts.config);
+    for (size_t i = 0; i < parts.layers.count; i++)
+        blob_add(image, oci_list_at(parts.layers, i));
 }
 
 static void manifest_read(struct image *image, const char *reference, const char *type, unsigned depth)

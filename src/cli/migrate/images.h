@@ -4,11 +4,11 @@
 #ifndef SRC_CLI_MIGRATE_IMAGES_H
 #define SRC_CLI_MIGRATE_IMAGES_H
 
+#include "pantera/image.h"
 #include "src/cli/migrate/migrate.h"
 
 #define OCI_TAG_ANNOTATION "org.opencontainers.image.ref.name"
 #define OCI_CREATED_ANNOTATION "org.opencontainers.image.created"
-int64_t oci_created_ms(const char *text);
 
 struct registry_end {
     struct cli *cli;

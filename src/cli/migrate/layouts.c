@@ -54,21 +54,20 @@ static void layout_import(struct import *im, struct arena *a, const char *folder
     struct registry_end from = { .cli = im->cli, .folder = folder };
     struct image image = image_new(&from, a, name);
     struct answer file = layout_file(a, arena_printf(a, "%s/index.json", folder));
-    const json_t *index = answer_json(a, &file), *descriptor;
-    size_t i;
+    const struct oci_list members = oci_parts_of(answer_json(a, &file)).members;
 
-    if (!json_is_array(json_object_get(index, "manifests")))
+    if (!json_is_array(members.json))
         json_array_append_new(
             image.errors,
             json_sprintf("%s: index.json is missing, is not valid JSON, or has no \"manifests\" list", name));
-    json_array_foreach (json_object_get(index, "manifests"), i, descriptor) {
-        const char *digest = json_get_text(descriptor, "digest");
-        const json_t *annotations = json_object_get(descriptor, "annotations");
-        const char *tag = json_get_text(annotations, OCI_TAG_ANNOTATION);
-        int64_t published_ms = oci_created_ms(json_get_text(annotations, OCI_CREATED_ANNOTATION));
+    for (size_t i = 0; i < members.count; i++) {
+        const struct oci_descriptor member = oci_list_at(members, i);
+        const char *digest = member.digest;
+        const char *tag = json_get_text(member.annotations, OCI_TAG_ANNOTATION);
+        int64_t published_ms = oci_created_ms(json_get_text(member.annotations, OCI_CREATED_ANNOTATION));
         if (published_ms > json_integer_value(json_object_get(image.dates, digest)))
             json_object_set_new(image.dates, digest, json_integer(published_ms));
-        image_add(&image, digest, json_get_text(descriptor, "mediaType"));
+        image_add(&image, digest, member.media_type);
         if (*tag && json_object_get(image.manifests, digest))
             tag_add(&image, tag, digest, published_ms);
     }
