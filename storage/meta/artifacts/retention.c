@@ -198,9 +198,12 @@ static void stored_rules_read(struct arena *a, const json_t *rules, struct reten
 void retention_rules_load(struct meta_reader *r, struct arena *a, const json_t *rules, struct retention *t)
 {
     stored_rules_read(a, rules, t);
-    for (struct retention_rule *rule = t->rules; rule < t->rules + t->count; rule++)
+    for (struct retention_rule *rule = t->rules; rule < t->rules + t->count; rule++) {
+        rule->is_since_0_8 =
+            retention_rule_is_dated(r, a, t->repo_id, json_array_get(rules, rule->number - 1));
         rule->matches_tags = rule->match && type_has_parts(t->type) && glob_is_for_tags(rule->match) &&
                              !retention_pattern_is_old(r, t->repo_id, rule->match);
+    }
 }
 
 enum err retention_check(const json_t *rules, struct why *why)
@@ -259,8 +262,7 @@ const struct retention *retention_with(struct meta_reader *r, struct arena *a, c
         !(config = json_loads(row.config, 0, NULL)))
         return NULL;
     arena_on_release(a, json_release, config); /* the rules borrow its strings */
-    json_t *stored = json_object_get(json_object_get(config, "repo"), "retention");
-    rules = draft ? draft : stored;
+    rules = draft ? draft : json_object_get(json_object_get(config, "repo"), "retention");
     if (json_array_size(rules) == 0)
         return NULL;
     text = json_dumps(rules, JSON_COMPACT | JSON_SORT_KEYS);
@@ -274,9 +276,6 @@ const struct retention *retention_with(struct meta_reader *r, struct arena *a, c
     t->repo = row.name;
     t->type = row.type;
     retention_rules_load(r, a, rules, t);
-    for (struct retention_rule *rule = t->rules; rule < t->rules + t->count; rule++)
-        rule->uses_original_dates =
-            retention_rule_is_dated(r, a, row.id, stored, json_array_get(rules, rule->number - 1));
     t->noted_ms = noted_since(r);
     t->fully_noted_ms = fully_noted_since(r);
     t->folder = type_is_proxy(row.type) ? "" : type_versions(row.type); /* what goes is fetched again */
@@ -413,7 +412,7 @@ const char **retention_changed(struct meta_reader *r, struct arena *a, const str
             names_changed(&n, r, t->repo_id, from, INT64_MAX);
         if (rule->older_ms)
             names_changed(&n, r, t->repo_id, from - rule->older_ms, now_ms - rule->older_ms);
-        if (rule->older_ms && rule->uses_original_dates)
+        if (rule->older_ms && rule->is_since_0_8)
             names_imported(&n, r, t->repo_id, from, now_ms, rule->older_ms);
         if (rule->unused_ms) {
             names_changed(&n, r, t->repo_id, from - rule->unused_ms, now_ms - rule->unused_ms);

@@ -48,7 +48,7 @@ static void probe_add(struct search *s, const struct retention_rule *rule, enum 
                       const char *pattern)
 {
     const json_t *list = json_in(s->arena, json_pack("[s]", pattern));
-    struct retention_rule alone = { .type = rule->type };
+    struct retention_rule alone = { .type = rule->type, .is_since_0_8 = rule->is_since_0_8 };
 
     if (kind == PROBE_PACKAGES)
         alone.packages = list;

@@ -63,7 +63,7 @@ static enum miss limit_miss(const struct retention *t, const struct retention_ru
         return MISS_UNTAGGED_RECENTLY;
     if (rule->unused_ms && !is_unused_since(t, f, now_ms - rule->unused_ms))
         return MISS_USED;
-    if (!rule->uses_original_dates && has_original_date(f))
+    if (!rule->is_since_0_8 && has_original_date(f))
         return MISS_IMPORTED;
     if (f->surely_newer && f->surely_newer[rule - t->rules] < rule->keep_versions)
         return MISS_ORDER_UNKNOWN;

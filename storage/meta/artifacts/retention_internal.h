@@ -27,9 +27,8 @@ const char *retention_unmatched_file(const struct retention_rule *rule, const st
 
 /* --- retention_upgrade.c --- */
 
-/* False for one of the `stored` rules that the repository has had since before 0.8.0. */
-bool retention_rule_is_dated(struct meta_reader *r, struct arena *a, int64_t repo_id, const json_t *stored,
-                             const json_t *rule);
+/* False for a rule that the repository has had since before 0.8.0. */
+bool retention_rule_is_dated(struct meta_reader *r, struct arena *a, int64_t repo_id, const json_t *rule);
 /* True for a `match` that the repository has had since before patterns could match tags. */
 bool retention_pattern_is_old(struct meta_reader *r, int64_t repo_id, const char *pattern);
 /* Call these when the rules change, after the repository has got its row in `retention`. */

@@ -10,6 +10,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/identity.h"
@@ -65,11 +66,17 @@ static bool package_is_selected(struct arena *a, const struct retention_rule *ru
     const char *title = package_title(a, rule->type, f->package, f->path), *pattern;
     /* Maven's key has a dot in place of the colon, so "com.acme.*" would select com.acme:lib by it. */
     bool has_group = strchr(title, ':') != NULL;
+    /* Lists show a generic file by its path. */
+    const char *listed =
+        package_listed_name(rule->type, f->path, title, f->version_count ? f->versions[0] : "");
 
-    for (size_t i = 0; (pattern = retention_pattern_at(rule->packages, i)); i++)
+    for (size_t i = 0; (pattern = retention_pattern_at(rule->packages, i)); i++) {
+        if (rule->is_since_0_8 && text_matches(pattern, listed))
+            return true;
         if (has_group ? text_matches(pattern, title) || strcmp(pattern, f->package) == 0
                       : package_matches(a, rule->type, pattern, title))
             return true;
+    }
     return false;
 }
 

@@ -4,7 +4,7 @@
  *
  *   tag_patterns   since 0.6.0, a `match` like "TAG" or "NAME:TAG" is for tags instead of paths
  *   dated_rules    since 0.8.0, imported files are as old as they were at their source. Until then, runs
- *                  skipped every file that had such a date */
+ *                  skipped every file that had such a date. Also, `packages` matches a generic file's path */
 #include "pantera/base/json.h"
 #include "storage/meta/artifacts/retention_internal.h"
 #include "storage/meta/sql.h"
@@ -49,20 +49,31 @@ static bool rules_contain(const json_t *rules, const json_t *rule)
     return false;
 }
 
+/* `text` is a JSON array of rules, or NULL. */
+static bool text_contains(const char *text, const json_t *rule)
+{
+    json_t *rules = text ? json_loads(text, 0, NULL) : NULL;
+    bool found = rules_contain(rules, rule);
+
+    json_decref(rules);
+    return found;
+}
+
 static bool was_saved_since_upgrade(struct meta_reader *r, struct arena *a, int64_t repo_id,
                                     const json_t *rule)
 {
     const char *text = sql_text(r, a, "SELECT dated_rules FROM retention WHERE repo_id = ?", repo_id);
 
-    return text && rules_contain(json_in(a, json_loads(text, 0, NULL)), rule);
+    return text_contains(text, rule);
 }
 
-bool retention_rule_is_dated(struct meta_reader *r, struct arena *a, int64_t repo_id, const json_t *stored,
-                             const json_t *rule)
+bool retention_rule_is_dated(struct meta_reader *r, struct arena *a, int64_t repo_id, const json_t *rule)
 {
     if (meta_reader_schema(r) < V0_8)
         return false;
-    return !rules_contain(stored, rule) || was_saved_since_upgrade(r, a, repo_id, rule);
+    const char *stored =
+        sql_text(r, a, "SELECT config -> '$.repo.retention' FROM repository WHERE id = ?", repo_id);
+    return !text_contains(stored, rule) || was_saved_since_upgrade(r, a, repo_id, rule);
 }
 
 void retention_dated_rules_note(struct txn *t, int64_t repo_id, const json_t *old_rules, const json_t *rules)

@@ -127,7 +127,7 @@ def test_folders_count_as_versions(site):
         upload(site, *others, *files(1), *files(9), *files(10), *files(11))
     assert going(site, rule, key="path") == files(1, 9)
     assert going(site, rule | {"except": ["9.txt"]}, key="path") == files(1)
-    assert going(site, rule, {"protect": True, "match": "*/11/x.zip"}, key="path") == files(1)
+    assert going(site, rule, {"protect": True, "packages": ["*/11/x.zip"]}, key="path") == files(1)
     site.run()
     upload(site, "a/nightly/11/late.txt", "a/nightly/12/other.zip")
     assert going(site, {"folders": "a/nightly/*", "older_than": "5d"}, key="path") == files(10)

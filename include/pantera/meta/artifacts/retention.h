@@ -38,12 +38,12 @@ struct retention_rule {
     const json_t *except;                /* patterns for what the rule leaves alone, or NULL */
     const char *older_than, *unused_for; /* as configured, or NULL */
     int64_t older_ms, unused_ms;
-    int64_t keep_versions;    /* 0: no matter how many versions are newer */
-    enum maturity maturity;   /* from the key `prerelease`; NONE: any */
-    enum tagging tagging;     /* from the key `untagged` */
-    const char *folders;      /* pattern for folders that each count as one version, or NULL */
-    bool protects;            /* it deletes nothing, and keeps what it matches from all other rules */
-    bool uses_original_dates; /* of imported files; false if it was saved before 0.8.0 */
+    int64_t keep_versions;  /* 0: no matter how many versions are newer */
+    enum maturity maturity; /* from the key `prerelease`; NONE: any */
+    enum tagging tagging;   /* from the key `untagged` */
+    const char *folders;    /* pattern for folders that each count as one version, or NULL */
+    bool protects;          /* it deletes nothing, and keeps what it matches from all other rules */
+    bool is_since_0_8;      /* false: it was saved earlier, and keeps its meaning (retention_upgrade.c) */
 };
 
 struct retention {
