@@ -5,13 +5,10 @@
 
 #include "pantera/base/budget.h"
 #include "pantera/base/json.h"
-#include "pantera/base/text.h"
 #include "pantera/meta/artifacts/document_tail.h"
-#include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/policy/range.h"
-#include "pantera/meta/policy/third_party.h"
-#include "pantera/registry.h"
+#include "pantera/registry/verdict.h"
 #include "src/jobs/retention/trial.h"
 
 /* --- names in the package's document --- */
@@ -133,45 +130,40 @@ void trial_spare_named(struct trial *t)
 
 /* --- the latest version --- */
 
-struct block_probe {
-    const struct judge *judge;
-    const char *version; /* NULL: the blocks are of a digest */
-    bool found;
-};
-
-static void block_probe_take(const struct block *b, void *arg)
+static struct version_verdict policy_ask(struct trial *t, const struct verdict *v, bool only_blocks)
 {
-    struct block_probe *probe = arg;
-    const struct judge *j = probe->judge;
+    struct package_file_row *files = arena_alloc(t->arena, v->facts.own_count * sizeof *files);
+    const struct stored_version asked = { .package = t->package,
+                                          .version = v->version,
+                                          .files = files,
+                                          .file_count = v->facts.own_count,
+                                          .skips_cooldown = only_blocks,
+                                          .skips_pull_rules = only_blocks };
 
-    bool is_third_party = repository_is_third_party(j->job->worker.reader, j->rules->repo_id, j->rules->type);
-    if (b->until_ms > j->now_ms && block_applies(b, j->rules->repo_id, is_third_party) &&
-        (!probe->version || range_blocks(&j->format->rules, b->versions, probe->version)))
-        probe->found = true;
+    for (unsigned i = 0; i < asked.file_count; i++)
+        files[i] = (struct package_file_row){ .path = v->files[i]->path, .version = v->version };
+    if (!t->policy)
+        t->policy =
+            stored_policy_open(t->judge->job->worker.reader, t->arena, t->judge->rules->repo_id, NULL);
+    return stored_version_verdict(t->policy, &asked);
 }
 
-bool trial_is_blocked(const struct trial *t, const struct verdict *v)
+bool trial_is_blocked(struct trial *t, const struct verdict *v)
 {
-    struct meta_reader *reader = t->judge->job->worker.reader;
-    const char *type = t->judge->rules->type;
-    struct block_probe probe = { t->judge, v->version, false };
-    struct artifact_row row;
-    char hex[65];
+    struct version_verdict found = policy_ask(t, v, true);
 
-    blocks_of(reader, type_family(t->arena, type), package_key(t->arena, type, t->package), block_probe_take,
-              &probe);
-    probe.version = NULL;
-    for (unsigned i = 0; !probe.found && i < v->facts.own_count; i++)
-        if (judge_file_get(t->judge, t->arena, v->files[i]->path, &row)) {
-            hex_encode(row.digests.sha256, 32, hex);
-            blocks_of(reader, BLOCK_DIGEST, hex, block_probe_take, &probe);
-        }
-    return probe.found;
+    return !found.verdict.allowed || found.blocked_files > 0;
+}
+
+static bool is_rejected(struct trial *t, const struct verdict *v)
+{
+    return !policy_ask(t, v, false).verdict.allowed;
 }
 
 /* The latest of `count` versions that are sorted newest first, or NULL. `listed`: {version: not yanked}. */
-static struct verdict *latest_among(const struct trial *t, struct verdict *list, unsigned count,
-                                    const json_t *listed, bool with_blocks)
+static struct verdict *latest_among(struct trial *t, struct verdict *list, unsigned count,
+                                    const json_t *listed,
+                                    bool (*is_skipped)(struct trial *t, const struct verdict *v))
 {
     const struct meta_format *rules = &t->judge->format->rules;
     struct latest_claim best = { 0 };
@@ -186,7 +178,7 @@ static struct verdict *latest_among(const struct trial *t, struct verdict *list,
         if (!*v->version || v->belongs_to || v->incomplete)
             continue;
         if ((!latest || latest_claim_compare(rules, &claim, &best) > 0) &&
-            !(with_blocks && trial_is_blocked(t, v))) {
+            !(is_skipped && is_skipped(t, v))) {
             best = claim;
             latest = v;
         }
@@ -194,7 +186,7 @@ static struct verdict *latest_among(const struct trial *t, struct verdict *list,
     return latest;
 }
 
-/* A block can end, so the version that is the latest without it stays too. Where versions have no order, the
+/* A block or a pull rule can end, so the version that is the latest without it stays too. Where versions have no order, the
  * newest one is no better than any other, and only a version that stands in for blocked ones stays. */
 static void spare_latest(struct trial *t)
 {
@@ -213,12 +205,15 @@ static void spare_latest(struct trial *t)
             any_goes = any_goes || t->all.list[end].goes;
         if (!any_goes)
             continue;
-        struct verdict *latest = latest_among(t, list, end - first, listed, false);
-        struct verdict *usable = latest_among(t, list, end - first, listed, true);
+        struct verdict *latest = latest_among(t, list, end - first, listed, NULL);
+        struct verdict *unblocked = latest_among(t, list, end - first, listed, trial_is_blocked);
+        struct verdict *usable = latest_among(t, list, end - first, listed, is_rejected);
         if (latest && t->judge->format->rules.version_compare)
             trial_spare(t, latest, "the latest version");
+        if (unblocked && unblocked != latest)
+            trial_spare(t, unblocked, "the latest version that is not blocked");
         if (usable && usable != latest)
-            trial_spare(t, usable, "the latest version that is not blocked");
+            trial_spare(t, usable, "the latest version that can be downloaded");
     }
 }
 

@@ -12,7 +12,8 @@ struct trial {
     int64_t serial;
     bool alone; /* other packages are not asked */
     struct verdicts all;
-    struct releases releases; /* read only if a rule fits a version */
+    struct releases releases;     /* read only if a rule fits a version */
+    struct stored_policy *policy; /* opened on first use */
     enum err err;
     struct why why;
 };
@@ -38,6 +39,7 @@ void trial_find_folders(struct trial *t, struct verdict *v); /* sets v->facts.fo
 /* --- latest.c --- */
 void trial_spare_named(struct trial *t);  /* also reads t->releases */
 void trial_spare_latest(struct trial *t); /* call it after trial_spare_named */
-bool trial_is_blocked(const struct trial *t, const struct verdict *v);
+/* True if a block or an advisory rejects any file of the version or build. */
+bool trial_is_blocked(struct trial *t, const struct verdict *v);
 
 #endif
