@@ -130,6 +130,14 @@ void trial_spare_named(struct trial *t)
 
 /* --- the latest version --- */
 
+static struct stored_policy *policy_of(struct trial *t)
+{
+    if (!t->policy)
+        t->policy =
+            stored_policy_open(t->judge->job->worker.reader, t->arena, t->judge->rules->repo_id, NULL);
+    return t->policy;
+}
+
 static struct version_verdict policy_ask(struct trial *t, const struct verdict *v, bool only_blocks)
 {
     struct package_file_row *files = arena_alloc(t->arena, v->facts.own_count * sizeof *files);
@@ -142,10 +150,7 @@ static struct version_verdict policy_ask(struct trial *t, const struct verdict *
 
     for (unsigned i = 0; i < asked.file_count; i++)
         files[i] = (struct package_file_row){ .path = v->files[i]->path, .version = v->version };
-    if (!t->policy)
-        t->policy =
-            stored_policy_open(t->judge->job->worker.reader, t->arena, t->judge->rules->repo_id, NULL);
-    return stored_version_verdict(t->policy, &asked);
+    return stored_version_verdict(policy_of(t), &asked);
 }
 
 bool trial_is_blocked(struct trial *t, const struct verdict *v)
@@ -157,7 +162,16 @@ bool trial_is_blocked(struct trial *t, const struct verdict *v)
 
 static bool is_rejected(struct trial *t, const struct verdict *v)
 {
-    return !policy_ask(t, v, false).verdict.allowed;
+    return json_object_get(t->with_blocked_parts, v->facts.path) || !policy_ask(t, v, false).verdict.allowed;
+}
+
+static void blocked_parts_load(struct trial *t)
+{
+    if (t->with_blocked_parts || t->err != OK)
+        return;
+    t->err = trial_find_blocked_parts(t, policy_of(t));
+    for (unsigned i = 0; t->err != OK && i < t->all.count; i++)
+        trial_spare_in_doubt(t, &t->all.list[i]);
 }
 
 /* The latest of `count` versions that are sorted newest first, or NULL. `listed`: {version: not yanked}. */
@@ -205,6 +219,7 @@ static void spare_latest(struct trial *t)
             any_goes = any_goes || t->all.list[end].goes;
         if (!any_goes)
             continue;
+        blocked_parts_load(t);
         struct verdict *latest = latest_among(t, list, end - first, listed, NULL);
         struct verdict *unblocked = latest_among(t, list, end - first, listed, trial_is_blocked);
         struct verdict *usable = latest_among(t, list, end - first, listed, is_rejected);

@@ -14,6 +14,7 @@ struct trial {
     struct verdicts all;
     struct releases releases;     /* read only if a rule fits a version */
     struct stored_policy *policy; /* opened on first use */
+    json_t *with_blocked_parts;   /* {path: true}; NULL: not looked for yet */
     enum err err;
     struct why why;
 };
@@ -35,6 +36,10 @@ void rank_builds(const struct retention *rules, struct verdicts *all);
 
 /* --- folders.c --- */
 void trial_find_folders(struct trial *t, struct verdict *v); /* sets v->facts.folders */
+
+/* --- parts_blocked.c --- */
+/* Sets t->with_blocked_parts. An error, with its text in t->why, means that a part could not be read. */
+enum err trial_find_blocked_parts(struct trial *t, struct stored_policy *policy);
 
 /* --- latest.c --- */
 void trial_spare_named(struct trial *t);  /* also reads t->releases */
