@@ -2,7 +2,8 @@
 """What must survive in a hosted repository, according to retention.md, promotion.md and docker.md.
 
 The model says only what retention is allowed to delete. It leaves out the protections, such as that of the
-latest version, because they can only keep more. A moment is a day and the number of a step."""
+latest version, because they can only keep more. A moment is a day and the number of a step.
+A migrated version has its date at the source, even if Pantera is not told. A late file changes no date."""
 import collections
 import dataclasses
 from fnmatch import fnmatchcase
@@ -24,7 +25,7 @@ class Moment(NamedTuple):
 class Version:
     content: str  # its digest
     published: Moment  # A promotion and a restore keep this date.
-    touched: Moment  # the latest moment that could count as its last change
+    touched: Moment  # the latest moment that could count as its date when it displaces others
     pulled_day: int | None = None
 
 

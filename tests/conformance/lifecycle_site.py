@@ -5,10 +5,12 @@ from urllib.parse import quote
 
 from image_site import ImageSite, image_of, index_of
 from lifecycle_model import Name
-from oci import sha
+from oci import expect, sha
+from retention_site import import_headers
 
 LOOKALIKES = ("1.4.0", "1.4", "1.04.0", "v1.4.0", "1.4.0+41", "1.4.0+42", "1.4.0-rc.1", "1.4.0-RC.1",
               "1.4.1", "1.4.10", "1.5.0")
+FILE_SETS = ("conan", "huggingface")  # A version has several files, in its own folder.
 
 
 class Packages:
@@ -53,8 +55,27 @@ class Packages:
             return None
         return self.download(repo, name)
 
+    def migrate(self, repo, name, created_ms):
+        """Like `publish`. `created_ms` is None if the source has no dates."""
+        if not self.kind.is_migrated or self.kind.name in FILE_SETS:
+            return None
+        path = quote(self.kind.file(*self.uploads[name]), safe="/%")
+        response = self.client.repo("PUT", f"/.import/{repo}/{path}", self.fetch("catalog", name).body,
+                                    import_headers(self.kind.name, created_ms))
+        assert response.status in (201, 409), response
+        return self.download(repo, name) if response.status == 201 else None
+
+    def attach(self, repo, name):
+        """Adds an SBOM, in the formats that have one as a file of the version."""
+        if self.kind.name in ("maven", "gradle"):
+            stem = self.kind.file(*self.uploads[name]).rpartition(".")[0]
+            self.client.put(f"/{repo}/{stem}-cyclonedx.json", b"{}")
+
+    def fetch(self, repo, name):
+        return self.kind.download(self.client, repo, *self.uploads[name])
+
     def download(self, repo, name):
-        response = self.kind.download(self.client, repo, *self.uploads[name])
+        response = self.fetch(repo, name)
         assert response.status == 200, (repo, name, response)
         return sha(response.body)
 
@@ -64,7 +85,7 @@ class Packages:
     def restorable(self, name):
         """What `repo restore` takes for this name."""
         folder = self.kind.file(*self.uploads[name])
-        if self.kind.name in ("conan", "huggingface"):  # A version has several files, in its own folder.
+        if self.kind.name in FILE_SETS:
             folder = folder.rpartition("/")[0]
         return folder
 
@@ -125,6 +146,16 @@ class Images(Packages):
         for platform in platforms:
             self.site.push(f"{repo}/{name.package}", platform)
         self.site.push(f"{repo}/{name.package}", image, name.version)
+
+    def migrate(self, repo, name, created_ms):
+        (image,) = self.built[self.build(1)]
+        self.site.send_blobs(f"{repo}/{name.package}", image)
+        expect(self.client, "PUT", f"/v2/{repo}/{name.package}/manifests/{name.version}", 201, image.data,
+               import_headers("docker", created_ms) | {"Content-Type": image.kind})
+        return sha(image.data)
+
+    def fetch(self, repo, name):
+        return self.client.repo("GET", f"/v2/{repo}/{name.package}/manifests/{name.version}")
 
     def download(self, repo, name):
         return self.site.pull(f"{repo}/{name.package}", name.version)

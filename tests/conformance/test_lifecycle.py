@@ -1,12 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """Whatever no command named and no current rule selects stays downloadable, and each preview equals its run.
-Each step that deletes is one deletion, which can be undone until it is purged.
+Each step that deletes is one deletion, which can be undone until it is purged. Whatever rejects the newest
+version, `keep_versions` leaves one that can be downloaded.
 
 Seeded histories in a staging and a release repository are compared with lifecycle_model.py after each step.
 A failed test prints its history."""
+import contextlib
 import dataclasses
 import functools
+import json
 import random
+from urllib.parse import quote
 
 import pytest
 
@@ -16,8 +20,11 @@ from deletions import Deletions
 from drivers import FORMATS
 from fake_clock import Clock, skip_days
 from lifecycle_model import Moment, Name, Repository, Version
+from lifecycle_rejections import rejections_for
 from lifecycle_site import site_for
 from pantera import wait_until
+from retention_site import KINDS, STARTED_MS
+from upgrades import run_release
 
 STEPS = 120
 LIMITS = ({"older_than": "7d"}, {"unused_for": "7d"}, {"keep_versions": 2}, {"keep_versions": 10},
@@ -42,7 +49,7 @@ class History:
     def play(self):
         weights = {self.publish: 12, self.pull: 1, self.promote: 3, self.delete: 3, self.restore: 2,
                    self.repeat: 3, self.edit_rules: 5, self.retain: 2, self.wait: 2, self.restart: 0.3,
-                   self.undo: 3, self.purge: 0.7}
+                   self.undo: 3, self.purge: 0.7, self.migrate: 1.5, self.attach: 1, self.reject: 1.5}
         for step in self.random.choices(list(weights), list(weights.values()), k=STEPS):
             self.now = self.now._replace(step=self.now.step + 1)
             earlier = [repo.contents() for repo in self.repos]
@@ -53,7 +60,7 @@ class History:
         for repo in self.repos:
             for name in sorted(repo.names()):
                 self.download(repo, name)
-        assert not self.faults
+        return self.faults
 
     def fault(self, text):
         print("FAULT:", text)
@@ -95,6 +102,57 @@ class History:
             self.site.push(repo.name, name, digest)
             repo.put(name, Version(digest, self.now, self.now), is_image=True)
         self.last_deletion = None
+
+    def migrate(self, repo):
+        """Old versions arrive in text order, with or without their dates."""
+        package = self.random.choice(self.catalog).package
+        names = [name for name in self.catalog if name.package == package and name not in repo.versions]
+        if self.site.has_images:
+            names = [Name(package, f"{self.now.step}.{minor}") for minor in (9, 10, 11)]
+        has_dates, earlier = self.random.random() < 0.5, self.misranked(repo)
+        for name in sorted(names)[:3]:
+            date = Moment(-self.random.randint(1, 400), 0)
+            created_ms = STARTED_MS + date.day * 86_400_000 if has_dates else None
+            if digest := self.site.migrate(repo.name, name, created_ms):
+                print("migrate", repo.name, *name, date.day, created_ms)
+                repo.put(name, Version(digest, date, date), self.site.has_images)
+        self.last_deletion = None
+        self.check_ranks(repo, "a migration", earlier)
+
+    def attach(self, repo):
+        earlier = self.misranked(repo)
+        for name in sorted(repo.versions, key=lambda each: repo.get(each).published)[:2]:
+            print("attach", repo.name, *name)
+            self.site.attach(repo.name, name)
+        self.check_ranks(repo, "a late file", earlier)
+
+    def misranked(self, repo):
+        """The saved rules rarely count versions at the right moment, so this previews some that do."""
+        return {(count, name) for count in (1, 2, 3)
+                for name in self.preview(repo, {"keep_versions": count}) & repo.versions.keys()
+                if not repo.selects({"keep_versions": count}, name, self.now.day)}
+
+    def check_ranks(self, repo, cause, earlier):
+        for count, name in self.misranked(repo):
+            when = "even before" if (count, name) in earlier else f"after {cause}"
+            self.fault(f"{when}, keep_versions {count} would delete {name}")
+
+    def reject(self, repo):
+        """Rejects all that a rule keeps of a package, in each way."""
+        rule = {"keep_versions": 1}
+        if not (going := self.preview(repo, rule) & repo.versions.keys()):
+            return
+        package = self.random.choice(sorted(going)).package
+        names = {name for name in repo.versions if name.package == package}
+        for rejection in rejections_for(self.site.kind):
+            with contextlib.ExitStack() as stack:
+                for name in sorted(names - going):
+                    print("reject", rejection.__name__, repo.name, *name)
+                    stack.enter_context(rejection(self.site, repo, name))
+                usable = {name for name in names if self.site.fetch(repo.name, name).status == 200}
+                if usable and usable <= self.preview(repo, rule):
+                    self.fault(f"after a rejection {rejection.__name__}, {rule} would delete all of {usable}")
+        self.restart(repo)  # Otherwise these downloads could be recorded between a preview and its run.
 
     def download(self, repo, name):
         assert self.site.download(repo.name, name) == repo.get(name).content, (repo.name, name)
@@ -236,8 +294,9 @@ class History:
             repo.remove(name)
         return deleted
 
-    def preview(self, repo):
-        page = self.site.client.must("GET", f"/repositories/{repo.name}/retention?limit=1000")
+    def preview(self, repo, *draft):
+        query = f"&rules={quote(json.dumps(draft))}" if draft else ""
+        page = self.site.client.must("GET", f"/repositories/{repo.name}/retention?limit=1000{query}")
         assert not page["hasMore"]
         return {name for row in page["items"] for name in self.site.previewed(row)}
 
@@ -272,4 +331,24 @@ def cases():
 @pytest.mark.parametrize(("kind", "seed"), list(cases()), ids=str)
 def test_only_what_was_named_or_selected_is_deleted(make_node, tmp_path, kind, seed):
     clock = Clock(tmp_path)
-    History(site_for(kind, make_node(env=clock.env), tmp_path), clock, seed).play()
+    assert not History(site_for(kind, make_node(env=clock.env), tmp_path), clock, seed).play()
+
+
+class HistoryWithoutUndo(History):
+    """For 0.7.0, which has no records of deletions."""
+
+    def note_deletion(self, repo, removed):
+        self.last_deletion = None
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("kind", "causes"), [
+    ("docker", ["a migration", "by_name_and_digest", "by_findings"]), ("maven", ["a late file"]),
+    ("npm", ["by_advisory"])])
+def test_the_model_finds_the_faults_of_0_7(make_node, tmp_path, kind, causes):
+    clock = Clock(tmp_path)
+    node = make_node(env=clock.env, start=False)
+    run_release(node, "0.7.0")
+    history = HistoryWithoutUndo(site_for(KINDS[kind], node.start(), tmp_path), clock, 0)
+    faults = "\n".join(history.play())
+    assert [cause for cause in causes if cause in faults] == causes
