@@ -13,8 +13,8 @@ void advise_role(struct http_request *req, const json_t *permissions);
 void advise_scope(struct http_request *req, const json_t *repositories);
 /* The member "repo" of a configuration. */
 void advise_repository(struct http_request *req, const json_t *repo);
-/* Compares its retention rules with the stored files on the pool, and then calls `next`, unless the request has
- * ended. A plan cannot wait, so it gets no such warnings. */
+/* Compares its retention rules with the stored files on the pool, and then calls `next`, unless the request
+ * has ended. A plan cannot wait, so it gets no such warnings. */
 void advise_retention(struct http_request *req, const json_t *repo, void (*next)(struct http_request *req));
 /* `storage` is about to become the storage of the repository `name`; it is NULL for a group. */
 void advise_storage_change(struct http_request *req, const char *name, const char *storage);

@@ -2,7 +2,8 @@
 /* Lets a rule with `folders` treat each matching folder as one version (trial.h).
  *
  * The files of a folder belong to different packages, which are evaluated one after the other. So the judge
- * ranks a folder and its siblings when it first meets one of their files, before it has deleted any of them. */
+ * ranks a folder and its siblings when it first meets one of their files, before it has deleted any of
+ * them. */
 #include <string.h>
 
 #include "pantera/base/json.h"

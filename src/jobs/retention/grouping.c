@@ -110,7 +110,8 @@ static void folder_join(struct trial *t, struct verdict *v)
     }
 }
 
-/* A rule counts only the versions that it could delete, so that test builds and releases do not displace each other. */
+/* A rule counts only the versions that it could delete, so that test builds and releases do not displace each
+ * other. */
 static void counting_rules_find(const struct retention *rules, struct verdict *v)
 {
     if (v->belongs_to || v->incomplete || retention_protector(rules, &v->facts))

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Counts the newer versions of each version, for `keep_versions` (trial.h).
  *
- * A version's date is that of its first publication, and the newest ones by that date always stay. But a tag can
- * move, and a snapshot gets new builds, so the versions that changed last stay too: each order gives a count,
- * and the lowest one is used.
+ * A version's date is that of its first publication, and the newest ones by that date always stay. But a tag
+ * can move, and a snapshot gets new builds, so the versions that changed last stay too: each order gives a
+ * count, and the lowest one is used.
  *
  * A version is not surely newer than another if it has the same date, or was imported without one. */
 #include <stdlib.h>

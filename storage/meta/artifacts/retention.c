@@ -369,8 +369,8 @@ static void names_changed(struct names *n, struct meta_reader *r, int64_t repo_i
     names_take(n, q);
 }
 
-/* Packages with imported files that have reached this age since `from`, or have arrived with it. Their original
- * dates have no index, but a file never arrives before its date. */
+/* Packages with imported files that have reached this age since `from`, or have arrived with it. Their
+ * original dates have no index, but a file never arrives before its date. */
 static void names_imported(struct names *n, struct meta_reader *r, int64_t repo_id, int64_t from, int64_t to,
                            int64_t age_ms)
 {

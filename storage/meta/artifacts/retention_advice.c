@@ -2,8 +2,8 @@
 /* Warns about retention rules that will not do what they seem to say, by trying each pattern on the stored
  * files. A pattern can be meant for files that come later, so these are not errors.
  *
- * The search ends when all patterns have matched, or when its budget is spent. It first tries one file of each
- * package, so that a large package does not hide the others. */
+ * The search ends when all patterns have matched, or when its budget is spent. It first tries one file of
+ * each package, so that a large package does not hide the others. */
 #include <string.h>
 
 #include "pantera/base/json.h"
@@ -76,7 +76,8 @@ static void probes_add(struct search *s, const struct retention_rule *rule, cons
 
 /* --- trying one file --- */
 
-/* Leaving versions to a rule that names them is deliberate. A rule for everything more likely overlooks them. */
+/* Leaving versions to a rule that names them is deliberate. A rule for everything more likely overlooks
+ * them. */
 static void exception_check(struct search *s, const struct probe *probe, const struct retention_facts *f)
 {
     const struct retention *t = &s->rules;
@@ -250,7 +251,7 @@ static void rule_report(struct search *s, unsigned k)
                           "0.6.0. Use \"versions\" to select tags, or \"packages\" to select images",
                           rule->match));
     if (rule->tagging == TAGGING_UNTAGGED && !type_has_parts(rule->type))
-        warn(s, rule, "untagged matches nothing, because it applies only to hosted docker repositories");
+        warn(s, rule, "untagged matches nothing, because it applies only to hosted images");
     if (s->selects_file[k] && !s->selects_version[k]) {
         const char *remedy =
             strcmp(rule->type, FOLDERS_TYPE) == 0

@@ -150,7 +150,8 @@ static bool has_former_tags(const struct build *build)
     return build->moved_tags.count > 0 || build->deleted_tags.count > 0;
 }
 
-/* Call it for the latest change first. `left_ms`: when the tag left the image, or 0. `is_expiry`: retention deleted the tag. */
+/* Call it for the latest change first. `left_ms`: when the tag left the image, or 0. `is_expiry`: retention
+ * deleted the tag. */
 static void former_tag_add(struct ranking *k, const char *tag, const char *digest, int64_t left_ms,
                            bool is_expiry)
 {

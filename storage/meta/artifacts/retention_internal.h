@@ -22,7 +22,8 @@ const char *retention_pattern_at(const json_t *value, size_t index);
 
 /* True if `packages`, `versions`, `folders` and `untagged` all match, and `match` matches any file. */
 bool retention_is_in_scope(const struct retention_rule *rule, const struct retention_facts *f);
-/* A file of the version that `match` does not select, or NULL. Signatures and checksums follow their files. */
+/* A file of the version that `match` does not select, or NULL. Signatures and checksums follow their
+ * files. */
 const char *retention_unmatched_file(const struct retention_rule *rule, const struct retention_facts *f);
 
 /* --- retention_upgrade.c --- */

@@ -155,7 +155,7 @@ def test_a_run_for_one_repository_leaves_the_others_and_the_schedule_alone(site,
     ("docker", [{"except": ["1.*"]}, {}], "rule 2 can still delete"),
     ("file", [{"match": "lib/*"}], 'use "folders"'),
     ("maven", [{"folders": "org/*"}], "only to hosted file repositories"),
-    ("maven", [{"untagged": True}], "only to hosted docker repositories")])
+    ("maven", [{"untagged": True}], "only to hosted images")])
 def test_saving_warns_about_likely_mistakes(site, kind, rules, words):
     site.create(kind)
     site.publish("1.0")

@@ -110,8 +110,8 @@ int64_t download_last_ms(struct meta_reader *r, int64_t repo_id, const char *pat
 
 /* Checks `retention` in a repository's configuration. BAD_REQUEST. */
 enum err retention_check(const json_t *rules, struct why *why);
-/* Compares valid rules with the stored files, and appends a text to the array `warnings` for each pattern that
- * matches nothing, and for other likely mistakes. The repository need not exist. Too slow for a loop. */
+/* Compares valid rules with the stored files, and appends a text to the array `warnings` for each pattern
+ * that matches nothing, and for other likely mistakes. The repository need not exist. Too slow for a loop. */
 void retention_advise(struct meta_reader *r, struct arena *a, const char *repo, const char *type,
                       const json_t *rules, json_t *warnings);
 void retention_understand(struct arena *a, json_t *rules);            /* see field_understand */
