@@ -39,9 +39,10 @@ struct cooldown_verdict stored_file_verdict(struct stored_policy *p, const char 
                                             const struct package_file_row *file);
 
 /* Lets a list skip the versions of most packages. The cooldown and the pull rules do not count. */
+enum { BLOCKS_POSSIBLE_FILES = 20 };
 enum block_chance {
     BLOCKS_NONE,
-    BLOCKS_POSSIBLE, /* There are blocks of upstreams or paths, which could match a file of any package. */
+    BLOCKS_POSSIBLE, /* A block of an upstream or a path could match its newest BLOCKS_POSSIBLE_FILES. */
     BLOCKS_NAMED,    /* A block or an advisory names the package, or may name one of its digests. */
 };
 enum block_chance stored_package_block_chance(struct stored_policy *p, const char *package);

@@ -215,8 +215,10 @@ const char *offers_image_block(struct offers *o, struct meta_reader *r, int64_t 
 /* --- versions --- */
 
 /* A list has many packages, so it checks a limited number of files or images of each. */
-static const unsigned CHECKS_MAX[] = { [BLOCKS_NONE] = 0, [BLOCKS_POSSIBLE] = 20, [BLOCKS_NAMED] = 1000 };
-enum { PULL_CHECKS_MAX = 10 };
+static const unsigned CHECKS_MAX[] = {
+    [BLOCKS_NONE] = 0, [BLOCKS_POSSIBLE] = BLOCKS_POSSIBLE_FILES, [BLOCKS_NAMED] = 1000
+};
+enum { PULL_CHECKS_MAX = 2 };
 
 /* NULL: the member has left the group. */
 static struct stored_policy *member_policy(struct offers *o, struct meta_reader *r, int64_t member_id)

@@ -247,6 +247,19 @@ struct version_verdict stored_version_verdict(struct stored_policy *p, const str
     return ret;
 }
 
+/* --- packages --- */
+
+static bool upstream_may_be_blocked(const struct stored_policy *p, const char *package)
+{
+    const char *type = p->repo->type;
+
+    if (!type_is_proxy(type) || !blocks_exist(p->source.reader, BLOCK_UPSTREAM))
+        return false;
+    if (*type_versions(type) || type_names_paths(type)) /* Their rows may not have the listed name. */
+        return true;
+    return blocks_may_match_upstream(p->source.reader, p->repo->id, package, BLOCKS_POSSIBLE_FILES);
+}
+
 enum block_chance stored_package_block_chance(struct stored_policy *p, const char *package)
 {
     struct meta_reader *r = p->source.reader;
@@ -263,7 +276,7 @@ enum block_chance stored_package_block_chance(struct stored_policy *p, const cha
     /* The view does not know the digests of a proxy's manifests. */
     if (type_is_proxy(type) && *type_versions(type) && blocks_exist(r, BLOCK_DIGEST))
         return BLOCKS_NAMED;
-    if (type_is_proxy(type) && blocks_exist(r, BLOCK_UPSTREAM))
+    if (upstream_may_be_blocked(p, package))
         return BLOCKS_POSSIBLE;
     if (type_names_paths(type) &&
         (blocks_exist(r, type_family(p->arena, type)) || blocks_exist(r, BLOCK_DIGEST)))
