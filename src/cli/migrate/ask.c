@@ -31,7 +31,7 @@ static void read_headers(struct exchange *exchange)
     c->answer.digest = arena_strdup_or_null(c->arena, client_header(r, "docker-content-digest"));
 }
 
-/* Writes at most four headers. Copying or comparing a file is no use of it, so retention must not count it. */
+/* Writes at most four headers. Copying or comparing a file must not count as a use of it. */
 static void our_headers_add(struct arena *a, const struct question *q, const char **next)
 {
     if (!q->header || strcmp(q->header, SCAN_PURPOSE_HEADER) != 0)

@@ -8,7 +8,6 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/artifacts/manifest.h"
 #include "src/cli/migrate/export_gaps.h"
 #include "src/cli/migrate/images.h"
 
@@ -33,8 +32,7 @@ static void dates_add(struct image *image, json_t *references, const struct inve
     json_t *unused;
 
     json_object_foreach (references, reference, unused) {
-        const json_t *file =
-            json_object_get(here->by_path, image_reference_path(image->arena, image->name, reference));
+        const json_t *file = json_object_get(here->by_path, image_stored_path(image, reference));
         json_object_set_new(image->dates, reference, json_integer(stored_date(file, "modified")));
     }
 }

@@ -10,7 +10,6 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/scan_report.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/artifacts/manifest.h"
 
 #define ACCEPT_MANIFESTS                                                                                     \
     "Accept: " TYPE_OCI_INDEX ", " TYPE_OCI_MANIFEST ", " TYPE_DOCKER_LIST ", " TYPE_DOCKER_MANIFEST
@@ -138,6 +137,14 @@ json_t *registry_catalog(struct migration *m, struct arena *a, const json_t *ent
 bool image_digest_valid(const char *digest)
 {
     return strncmp(digest, "sha256:", 7) == 0 && strspn(digest + 7, "0123456789abcdef") == 64 && !digest[71];
+}
+
+const char *image_stored_path(const struct image *image, const char *reference)
+{
+    if (image_digest_valid(reference))
+        return arena_printf(image->arena, "%s/_manifests/sha256/%s", image->name,
+                            reference + strlen("sha256:"));
+    return arena_printf(image->arena, "%s/_tags/%s", image->name, reference);
 }
 
 static void image_error(struct image *image, const char *reference, const char *error)
@@ -399,7 +406,7 @@ static void layers_push(struct import *im, struct registry_end *to, const struct
 static bool is_undated_here(struct import *im, const struct image *image, const char *reference)
 {
     struct arena *a = image->arena;
-    const char *path = percent_encode(a, image_reference_path(a, image->name, reference), false);
+    const char *path = percent_encode(a, image_stored_path(image, reference), false);
     const char *url =
         arena_printf(a, "/repositories/%s/artifact?path=%s", percent_encode(a, im->repo, false), path);
     struct answer got = api_ask(im->cli, a, "GET", url, NULL);

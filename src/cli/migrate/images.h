@@ -47,6 +47,8 @@ struct image {
 };
 struct image image_new(struct registry_end *from, struct arena *a, const char *name);
 void image_add(struct image *image, const char *reference, const char *type); /* a tag or a digest */
+/* The path of a tag or a digest in our management API. */
+const char *image_stored_path(const struct image *image, const char *reference);
 /* Reads all tags, the digests in `untagged`, the platforms of each index, and all referrers. */
 struct image image_read(struct registry_end *from, struct arena *a, const char *name, const json_t *untagged);
 /* Sends what im->repo lacks: the layers by the import's jobs, then manifests, then tags. It also

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds the images whose pull fails halfway, because one of their platforms or layers is blocked. The metadata
+/* Finds the images whose pull fails halfway, because a platform or a layer is blocked. The metadata
  * does not say which layers an image has, so this reads the manifests, but only if some part is blocked. */
 #include "pantera/base/json.h"
 #include "pantera/meta/policy/block.h"

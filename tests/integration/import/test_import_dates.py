@@ -16,7 +16,8 @@ from retention_site import KINDS, running_site_fixture, site_fixture
 __all__ = ["running_site_fixture", "site_fixture"]
 PUSHED = "2014-02-24T17:20:36Z"  # the date of all files of the mocks
 BUILT = {"1.9": "2020-01-01T00:00:00Z", "1.10": "2020-02-01T00:00:00Z", "1.11": "2020-03-01T00:00:00Z"}
-NO_DATES = {"nix": "1970-01-01T00:00:01Z", "pack": "1980-01-01T00:00:01Z", "odd": 5, "late": "2999-01-01T00:00:00Z"}
+NO_DATES = {"nix": "1970-01-01T00:00:01Z", "pack": "1980-01-01T00:00:01Z", "odd": 5,
+            "late": "2999-01-01T00:00:00Z"}
 
 
 @pytest.fixture(name="pantera")
@@ -64,7 +65,8 @@ def fill_harbor(old):
     return old.url
 
 
-@pytest.mark.parametrize("server, fill", [(Nexus, fill_nexus), (Artifactory, fill_artifactory), (Harbor, fill_harbor)])
+@pytest.mark.parametrize("server, fill",
+                         [(Nexus, fill_nexus), (Artifactory, fill_artifactory), (Harbor, fill_harbor)])
 def test_a_tag_keeps_its_date_at_the_source(site, pantera, server, fill):
     site.create("docker")
     with contextlib.closing(server()) as old:
@@ -79,7 +81,8 @@ def test_a_tag_keeps_its_date_at_the_source(site, pantera, server, fill):
 def test_the_build_date_stands_in(site, pantera, tmp_path):
     site.create("docker")
     with contextlib.closing(Harbor()) as old:
-        digests = {tag: add_built_image(old, "old/app", tag, date) for tag, date in (BUILT | NO_DATES).items()}
+        dates = BUILT | NO_DATES
+        digests = {tag: add_built_image(old, "old/app", tag, date) for tag, date in dates.items()}
         index = index_of((old.blobs[digests["1.9"]], "amd64"), (old.blobs[digests["1.10"]], "arm64"))
         old.tags["old/app"]["both"] = old.store(index, OCI_INDEX)["digest"]
         migrate(site, pantera, "oci", old.url, image_names=["app"])
@@ -106,7 +109,8 @@ def test_a_second_migration_dates_only_undated_imports(site, pantera):
 
         def push(tag, headers):
             headers = {"Content-Type": OCI_MANIFEST} | headers
-            return site.client.repo("PUT", f"/v2/{name}/manifests/{tag}", old.blobs[digests[tag]], headers).status
+            body = old.blobs[digests[tag]]
+            return site.client.repo("PUT", f"/v2/{name}/manifests/{tag}", body, headers).status
 
         imported = {"X-Pantera-Artifact-Origin": "old"}
         assert push("1.9", imported | {"X-Pantera-Artifact-Created": "yesterday"}) == 400
@@ -149,7 +153,8 @@ def test_an_export_carries_the_date_and_is_no_use(site, pantera, tmp_path, kind)
 
 def test_an_undated_file_stays_undated(site, pantera):
     site.create("file")
-    headers = {"X-Pantera-Artifact-Origin": "old", "X-Pantera-Repo-Type": "file", "X-Pantera-Idempotency-Key": "k"}
+    headers = {"X-Pantera-Artifact-Origin": "old", "X-Pantera-Repo-Type": "file",
+               "X-Pantera-Idempotency-Key": "k"}
     assert site.client.repo("PUT", f"/.import/{site.repo}/tool", b"tool", headers).status == 201
     pantera("export", site.repo, "out")
     pantera("import", "out", site.create("file"))
@@ -160,7 +165,8 @@ SCANS = {"api_scan_permissions": ["write"]}
 
 
 @pytest.mark.parametrize("name", ["npm", "docker"])
-@pytest.mark.parametrize("permissions, is_use", [({}, True), (SCANS, False), (SCANS | {"other": ["write"]}, True)],
+@pytest.mark.parametrize("permissions, is_use",
+                         [({}, True), (SCANS, False), (SCANS | {"other": ["write"]}, True)],
                          ids=["reader", "scanner", "a build that also scans"])
 def test_a_scanner_uses_nothing_but_is_in_the_history(site, name, permissions, is_use):
     account = site.create(name)

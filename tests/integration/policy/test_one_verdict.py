@@ -39,7 +39,8 @@ class Releases:
         self.upstream = f"http://127.0.0.1:{site.node.port}{self.kind.upstream(origin)}"
         with site.long_ago():
             for version in OLD, NEW:
-                assert self.kind.publish(self.admin, origin, self.name, version, origin + version).status < 300
+                response = self.kind.publish(self.admin, origin, self.name, version, origin + version)
+                assert response.status < 300
             if repo_type.endswith("-proxy"):
                 remote = {"url": self.upstream, "username": USER, "password": PASSWORD}
                 self.repo = site.create(repo_type, remotes=[remote])
@@ -63,7 +64,8 @@ class Releases:
 
     def scan(self, version, *severities):
         purl = "pkg:deb/debian/openssl@3.0.1-1"
-        found = [{"id": "CVE-2099-1", "ratings": [{"severity": s}], "affects": [{"ref": purl}]} for s in severities]
+        found = [{"id": "CVE-2099-1", "ratings": [{"severity": s}], "affects": [{"ref": purl}]}
+                 for s in severities]
         report = cyclonedx(purl) | {"vulnerabilities": found}
         self.admin.must("PUT", f"/scans/{self.digest(version)}?vulnerabilities=true", report)
 
@@ -165,7 +167,8 @@ WAYS = {
 PULL_RULES = (by_findings, by_findings_in_the_group, by_a_missing_scan)
 
 
-@pytest.mark.parametrize("reject, repo_type", [(way, t) for way, types in WAYS.items() for t in types.split()])
+@pytest.mark.parametrize("reject, repo_type",
+                         [(way, t) for way, types in WAYS.items() for t in types.split()])
 def test_everything_agrees_with_the_download(running_site, tmp_path, reject, repo_type):
     site = running_site
     releases = Releases(site, repo_type, tmp_path)

@@ -56,7 +56,8 @@ def evict(site):
 
 
 @pytest.mark.parametrize("clean", [retain, evict])
-@pytest.mark.parametrize("repo_type, keep", [("file-proxy", True), ("docker-proxy", True), ("file-proxy", False)])
+@pytest.mark.parametrize("repo_type, keep",
+                         [("file-proxy", True), ("docker-proxy", True), ("file-proxy", False)])
 def test_the_only_copy_stays(running_site, up, clean, repo_type, keep):
     fill(running_site, up, repo_type, keep)
     for body in BODIES[::7]:

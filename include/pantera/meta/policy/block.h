@@ -79,7 +79,7 @@ void block_list(struct meta_reader *r, struct arena *a, int64_t id, const char *
 /* False while the replica has an older schema. */
 bool blocks_ready(struct meta_reader *r);
 
-/* A quick filter: false if none of the package's newest `limit` files has come from a URL that a block names. */
+/* A quick filter: false if none of the package's newest `limit` files came from a blocked URL. */
 bool blocks_may_match_upstream(struct meta_reader *r, int64_t repo_id, const char *package, unsigned limit);
 
 #endif
