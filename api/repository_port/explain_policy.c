@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Explains which versions of a package the policy holds back. Verdicts come from
- * registry_version_verdict, as those of package pages do. */
+ * stored_version_verdict, as those of package pages do. */
 #include "api/repository_port/explain_policy.h"
 
 #include <stdlib.h>
