@@ -186,4 +186,7 @@ def look_at_pages(site):
         paths += [f"/repositories/{kind}-{role}/packages" for kind in drivers(site.release)
                   for role in ("hosted", "proxy")]
         paths += ["/repositories/npm-hosted/packages/@scope/lib"]
-    return site.pages(paths) | {"repositories": site.repositories()}
+    seen = site.pages(paths)
+    if files := seen.get("GET /repositories/file-hosted/packages"):  # 0.7.0 listed them by file name.
+        files["items"].sort(key=lambda item: item["name"].rsplit("/", 1)[-1])
+    return seen | {"repositories": site.repositories()}

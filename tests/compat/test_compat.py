@@ -148,6 +148,8 @@ def reopen(site, upstream):
     yanked = "/repositories/pypi-hosted/packages?prefix=mixed-name"
     wait_until("the leader has read the yanks",
                lambda: site.admin.must("GET", yanked)["items"][0]["latest"] == "1.0.0", 60)
+    wait_until("the leader has counted the packages",
+               lambda: site.admin.must("GET", "/repositories/file-proxy/packages?prefix=lib/")["items"], 60)
     upstream.node.stop()
     try:
         cached = packages.cached_files(site)
