@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* GET /repositories/NAME/packages, on the thread pool. A group merges a page of each member. Names
- * have an index, and so do the sizes within one repository. Other orders rank all packages first. */
+/* GET /repositories/NAME/packages, on the thread pool. A group merges a page of each member. Within one
+ * repository, names, sizes and dates have an index. For any other order, it ranks all packages first. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -104,7 +104,7 @@ static struct twins twins_find(const struct package_listing *l, const struct mem
     unsigned kept = 0;
 
     if (l->member_count > 1)
-        package_find(l->reader, l->arena, l->type, of->row.name, on_twin, &t);
+        package_find_respelled(l->reader, l->arena, l->type, of->row.name, on_twin, &t);
     for (unsigned i = 0; i < t.count; i++) {
         struct member_row m = t.list[i];
         if (package_list(l->reader, l->arena, m.member_id, m.row.name, NULL, 1, &m.row) &&
@@ -166,14 +166,20 @@ static void page_by_name_read(struct package_listing *l)
 
 /* --- the other orders --- */
 
-/* Finding out whether a package is shown costs more than ranking it, so that waits until it matters. */
+struct holding { /* a package in one member */
+    int64_t member_id, value;
+    const char *name;
+    const struct holding *next;
+};
+
+/* Finding out whether a package is shown costs more than ranking it, so that waits until it matters. Until
+ * then, its totals include members that the group may hide. */
 struct ranking {
     struct package_listing *listing;
     int64_t member_id; /* the one that is being read */
     struct ranked {
         struct package_totals totals;
-        const char *name;  /* its first spelling */
-        int64_t member_id; /* that has this spelling */
+        const struct holding *holdings; /* after ranked_settle: the one with its first spelling, or NULL */
     } * list;
     size_t count;
     json_t *positions; /* in `list`, by the key of the package */
@@ -197,48 +203,51 @@ static bool page_offer(const char *name, int64_t value, void *ranking)
         return true;
     for (unsigned i = 0; i < l->member_count; i++) {
         struct member_row m = { .member_id = l->members[i] };
-        if (name_is_shown(l, m.member_id, name) &&
-            package_list(l->reader, l->arena, m.member_id, name, NULL, 1, &m.row) &&
+        bool is_shown = m.member_id == all->member_id || name_is_shown(l, m.member_id, name);
+        if (is_shown && package_list(l->reader, l->arena, m.member_id, name, NULL, 1, &m.row) &&
             strcmp(m.row.name, name) == 0)
             row_add(l, &m);
     }
     return all->shown_count <= l->offset + l->limit;
 }
 
-static void ranked_merge(const struct package_listing *l, struct ranked *known, const struct ranked *other)
+/* Leaves out the hidden members of a package that several have. This can only lower its totals. */
+static void ranked_settle(const struct package_listing *l, struct ranked *package)
 {
-    if (!name_is_shown(l, other->member_id, other->name))
+    const struct holding *first = NULL;
+
+    if (!package->holdings->next)
         return;
-    if (!name_is_shown(l, known->member_id, known->name)) {
-        *known = *other;
-        return;
+    package->totals.value = 0;
+    for (const struct holding *h = package->holdings; h; h = h->next) {
+        if (!name_is_shown(l, h->member_id, h->name))
+            continue;
+        package_totals_add(&package->totals, &l->order, h->value);
+        if (!first || strcmp(h->name, first->name) < 0)
+            first = h;
     }
-    package_totals_add(&known->totals, &l->order, other->totals.value);
-    if (strcmp(other->name, known->name) < 0) {
-        known->name = other->name;
-        known->member_id = other->member_id;
-    }
+    package->holdings = first;
 }
 
 static bool ranking_add(const char *name, int64_t value, void *ranking)
 {
     struct ranking *all = ranking;
     const struct package_listing *l = all->listing;
-    struct ranked package = { .name = arena_strdup(l->arena, name), .member_id = all->member_id };
+    struct holding *holding = arena_alloc(l->arena, sizeof *holding);
 
-    package_totals_add(&package.totals, &l->order, value);
-    package.totals.key = package.name;
-    if (l->member_count > 1) {
-        package.totals.key = package_key(l->arena, l->type, package.name);
-        const json_t *position = json_object_get(all->positions, package.totals.key);
-        if (position) {
-            ranked_merge(l, &all->list[json_integer_value(position)], &package);
-            return true;
-        }
-        json_object_set_new_nocheck(all->positions, package.totals.key, json_integer((json_int_t)all->count));
+    *holding = (struct holding){ all->member_id, value, arena_strdup(l->arena, name), NULL };
+    const char *key = l->member_count > 1 ? package_key(l->arena, l->type, holding->name) : holding->name;
+    const json_t *known = json_object_get(all->positions, key);
+    size_t position = known ? (size_t)json_integer_value(known) : all->count;
+    if (!known) {
+        all->list = arena_grow(l->arena, all->list, all->count, sizeof *all->list);
+        all->list[all->count++] = (struct ranked){ .totals.key = key };
+        json_object_set_new_nocheck(all->positions, key, json_integer((json_int_t)position));
     }
-    all->list = arena_grow(l->arena, all->list, all->count, sizeof *all->list);
-    all->list[all->count++] = package;
+    struct ranked *package = &all->list[position];
+    holding->next = package->holdings;
+    package->holdings = holding;
+    package_totals_add(&package->totals, &l->order, value);
     return all->count <= SORTED_MAX;
 }
 
@@ -248,10 +257,32 @@ static int ranked_compare(const void *a, const void *b, void *order)
                                  &((const struct ranked *)b)->totals);
 }
 
+/* Settles packages of the sorted list until none of the rest can come before the one at `at`. Returns how
+ * many are settled. In ascending order, any of them could move to the front. */
+static size_t ranking_settle(struct ranking *all, size_t at, size_t settled)
+{
+    struct package_listing *l = all->listing;
+
+    while (settled < all->count && ranked_compare(&all->list[at], &all->list[settled], &l->order) >= 0) {
+        size_t end = l->order.descending ? settled + settled / 2 + l->limit : all->count;
+        for (; settled < end && settled < all->count; settled++)
+            ranked_settle(l, &all->list[settled]);
+        qsort_r(all->list + at, settled - at, sizeof *all->list, ranked_compare, &l->order);
+    }
+    return settled;
+}
+
+static enum package_walk walk_for(const struct package_order *order)
+{
+    if (order->by == PACKAGES_BY_UPDATED)
+        return order->descending ? WALK_NEWEST_FIRST : WALK_OLDEST_FIRST;
+    return order->descending ? WALK_LARGEST_FIRST : WALK_SMALLEST_FIRST;
+}
+
 static enum err page_in_order_read(struct package_listing *l, struct why *why)
 {
     struct ranking all = { .listing = l, .positions = json_in(l->arena, json_object()) };
-    enum package_walk walk = l->order.by == PACKAGES_BY_UPDATED ? WALK_DATES : WALK_SIZES;
+    enum package_walk walk = walk_for(&l->order);
 
     for (unsigned i = 0; i < l->member_count; i++) {
         all.member_id = l->members[i];
@@ -262,20 +293,23 @@ static enum err page_in_order_read(struct package_listing *l, struct why *why)
                           SORTED_MAX);
     if (all.count)
         qsort_r(all.list, all.count, sizeof *all.list, ranked_compare, &l->order);
-    for (size_t i = 0; i < all.count; i++) {
-        all.member_id = all.list[i].member_id;
-        if (!page_offer(all.list[i].name, all.list[i].totals.value, &all))
+    for (size_t at = 0, settled = 0; at < all.count; at++) {
+        settled = ranking_settle(&all, at, settled);
+        const struct holding *first = all.list[at].holdings;
+        if (!first)
+            continue;
+        all.member_id = first->member_id;
+        if (!page_offer(first->name, first->value, &all))
             break;
     }
     return OK;
 }
 
-static void page_by_size_read(struct package_listing *l, int64_t member_id)
+static void page_by_index_read(struct package_listing *l, int64_t member_id)
 {
     struct ranking all = { .listing = l, .member_id = member_id };
-    enum package_walk walk = l->order.descending ? WALK_LARGEST_FIRST : WALK_SMALLEST_FIRST;
 
-    packages_walk(l->reader, member_id, member_prefix(l, member_id), walk, page_offer, &all);
+    packages_walk(l->reader, member_id, member_prefix(l, member_id), walk_for(&l->order), page_offer, &all);
 }
 
 /* --- the page --- */
@@ -327,12 +361,13 @@ static void listing_run(struct search_job *j, struct meta_reader *r)
     unsigned at = 0;
     char time[32];
 
+    sql_snapshot_begin(r);
     l->reader = r;
     l->findings = findings_cache_new(r, l->arena);
     if (l->order.by == PACKAGES_BY_NAME && !l->order.descending && !l->offset)
         page_by_name_read(l);
-    else if (l->order.by == PACKAGES_BY_SIZE && l->member_count == 1)
-        page_by_size_read(l, l->members[0]);
+    else if (l->order.by != PACKAGES_BY_NAME && l->member_count == 1)
+        page_by_index_read(l, l->members[0]);
     else
         j->err = page_in_order_read(l, &j->why);
     while (at < l->count && json_array_size(l->items) < l->limit) {
@@ -356,6 +391,7 @@ static void listing_run(struct search_job *j, struct meta_reader *r)
         findings_add(l, &all, json_array_get(l->items, json_array_size(l->items) - 1));
     }
     l->more = at < l->count;
+    sql_snapshot_end(r);
 }
 
 static void listing_done(struct search_job *j)

@@ -109,16 +109,28 @@ INSERT INTO blob (id, store, sha256, key, size, refs, created_ms)
 INSERT INTO artifact (doc, repo_id, path, blob_id, size, created_ms, modified_ms, owner, name, version)
     SELECT {doc} + rowid, (SELECT id FROM repository r WHERE r.name = repo), path, {blob} + rowid, 1000,
            {now}, {now}, 'bench', name, version FROM new;
-INSERT INTO local_search_a (rowid, name, version, path, starts_name, starts_version, repo)
-    SELECT * FROM local_search_text WHERE doc > (SELECT a FROM local_search_reach);
+{index}
 INSERT OR IGNORE INTO local_search_name (name) SELECT name FROM new;
 UPDATE local_search_state SET indexed = (SELECT max(doc) FROM artifact);
 UPDATE counter SET value = value + (SELECT count(*) FROM new) WHERE name = 'artifact_doc';
 DELETE FROM new;
 """
+INDEX = """
+INSERT INTO local_search_a (rowid, name, version, path, starts_name, starts_version, repo)
+    SELECT * FROM local_search_text WHERE doc > (SELECT a FROM local_search_reach);
+"""
+COUNT = """
+INSERT OR REPLACE INTO package_usage SELECT repo_id, package, count(*), sum(bytes), max(created_ms)
+    FROM package_file WHERE package NOT NULL GROUP BY repo_id, package;
+"""
+# The node would otherwise try to read every file for its description and contents.
+SKIP_READING = """
+INSERT OR REPLACE INTO counter (name, value) SELECT column1, (SELECT max(doc) FROM artifact)
+    FROM (VALUES ('summaries_cursor'), ('contents_cursor'));
+"""
 
 
-def fill(path, new_rows):
+def fill(path, new_rows, searchable=True):
     """Adds rows of rows(), each with a blob of its own."""
     db, began = sqlite3.connect(path), time.monotonic()
     db.executescript("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA cache_size = -4000000;"
@@ -128,8 +140,13 @@ def fill(path, new_rows):
         doc, blob = db.execute("SELECT value, (SELECT coalesce(max(id), 0) FROM blob) FROM counter "
                                "WHERE name = 'artifact_doc'").fetchone()
         db.executemany("INSERT INTO new VALUES (?, ?, ?, ?)", batch)
-        db.executescript(INSERT.format(doc=doc, blob=blob, now=int(time.time() * 1000)))
+        db.executescript(INSERT.format(doc=doc, blob=blob, now=int(time.time() * 1000),
+                                       index=INDEX if searchable else ""))
         say(f"  {doc + len(batch):,} rows, {time.monotonic() - began:.0f} s")
+    if db.execute("SELECT 1 FROM sqlite_schema WHERE name = 'package_usage'").fetchall():  # since 0.8.0
+        db.executescript(COUNT)
+    if not searchable:
+        db.executescript(SKIP_READING)
     db.close()
     os.sync()
 
@@ -170,6 +187,24 @@ def queries(rnd, words):
         ("locate", lambda: "/search/locate?path=com/google/guava/guava/33.0/guava-33.0.jar"),
         ("stats", lambda: "/search/stats"),
     ]
+
+
+def package_lists(admin):
+    """Pages of 100 packages. It first blocks a version of every tenth package on them, so they have marks."""
+    group = {"type": "maven-group", "members": ["maven-local", "maven-central"]}
+    admin.must("PUT", "/repositories/maven-all", {"repo": group})
+    for repo in ("maven-central", "maven-all", "npm-local", "files"):
+        for order in ("name", "size", "updated"):
+            path = f"/repositories/{repo}/packages?sort={order}"
+            page = admin.must("GET", path)
+            for item in page["items"][::10]:
+                if "blocked" not in item:
+                    admin.must("POST", "/blocks", {"format": page["type"].split("-")[0], "reason": "bench",
+                                                   "package": item["title"], "versions": item.get("latest")})
+            items = admin.must("GET", path)["items"]
+            assert len(items) == 100 and any("blocked" in item for item in items), path
+            yield f"{repo} by {order}", path
+    yield "storage usage", "/dashboard/space"
 
 
 def deep_pages(client, sort):

@@ -253,6 +253,7 @@ void import_created(struct txn *t, const json_t *args, const char *path)
     if (created >= 0)
         check(!sql_do(t, "UPDATE artifact SET created_ms = ? WHERE repo_id = ? AND path = ?", "iis", created,
                       arg_int(args, "repo_id", 0), path));
+    package_date_changed(t, arg_int(args, "repo_id", 0), path);
 }
 
 enum err op_import_put(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)

@@ -50,6 +50,8 @@ bool absences_purge(struct txn *t, int64_t repo_id, const char *first, const cha
  * before deleting one. A change of the row's blob needs both calls. */
 void store_count_file(struct txn *t, int64_t repo_id, const char *path, int64_t change);
 void store_count_deleted(struct txn *t, int64_t id, int64_t change);
+/* Call it after changing a file's created_ms, by which packages are sorted. */
+void package_date_changed(struct txn *t, int64_t repo_id, const char *path);
 bool package_usage_forget(struct txn *t, int64_t repo_id); /* True: more may be left. */
 bool stores_are_counted(struct txn *t);
 /* Returns a hosted repository with a file in the store that is live, or that its `keep_deleted` asks to keep;

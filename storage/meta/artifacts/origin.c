@@ -4,6 +4,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/meta/artifacts/import.h"
+#include "storage/meta/artifacts/objects.h"
 
 const char *import_origin(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path)
 {
@@ -52,4 +53,6 @@ void origin_write(struct txn *t, int64_t repo_id, const char *path, struct file_
                      "created_ms = iif(?2 > 0, ?2, created_ms) "
                      "WHERE repo_id = ?3 AND path = ?4 AND ifnull(origin, ?1) IS NOT NULL",
                      "siis", origin.from, ms, repo_id, path) == OK);
+    if (ms > 0)
+        package_date_changed(t, repo_id, path);
 }

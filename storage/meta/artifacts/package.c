@@ -265,6 +265,9 @@ unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, 
 
     if (is_generic_path(r, repo_id, type, asked))
         return path_files_list(r, a, repo_id, asked, *version, limit, ret);
+    unsigned count = files_list(r, a, repo_id, type, asked, asked, *version, limit, ret);
+    if (count > 0)
+        return count;
     package_respell(r, a, repo_id, type, name, version);
     return files_list(r, a, repo_id, type, asked, *name, *version, limit, ret);
 }
@@ -336,6 +339,9 @@ struct finding {
     const char *type, *key;
     void (*each)(const struct package_stored *stored, void *arg);
     void *arg;
+    /* These only save work: names_find leaves out other repositories, and this spelling. */
+    int64_t repo_id;
+    const char *known_name;
 };
 
 static struct package_stored stored_read(struct sql *q)
@@ -352,10 +358,11 @@ static void names_find(const struct finding *f, const char *from, const char *to
                                         "iif(max(a.path = a.name), a.name, min(a.path)) "
                                         "FROM artifact a INDEXED BY artifact_by_folded_name "
                                         "CROSS JOIN repository r ON r.id = a.repo_id WHERE a.doc IS NOT NULL "
-                                        "AND a.name COLLATE NOCASE BETWEEN ? AND ? "
-                                        "GROUP BY r.id, a.name, a.version LIMIT ?");
+                                        "AND a.name COLLATE NOCASE BETWEEN ?1 AND ?2 "
+                                        "AND (?4 = 0 OR a.repo_id = ?4) AND a.name IS NOT ?5 "
+                                        "GROUP BY r.id, a.name, a.version LIMIT ?3");
 
-    sql_bind(q, "ssi", from, to, (int64_t)FOUND_MOST);
+    sql_bind(q, "ssiis", from, to, (int64_t)FOUND_MOST, f->repo_id, f->known_name);
     while (sql_row(q)) {
         struct package_stored s = stored_read(q);
         const char *key = package_key(f->arena, f->type, s.name);
@@ -415,10 +422,12 @@ static void cached_tags_find(const struct finding *f)
 
 /* Formats store a name as its key, apart from case. The exceptions are GROUP:ARTIFACT, whose key has a dot
  * in the place of the colon, and names with a folder that the key leaves out. */
-void package_find(struct meta_reader *r, struct arena *a, const char *type, const char *name,
-                  void (*each)(const struct package_stored *stored, void *arg), void *arg)
+static void spellings_find(struct finding f, const char *name)
 {
-    const struct finding f = { r, a, type, package_key(a, type, name), each, arg };
+    struct arena *a = f.arena;
+    const char *type = f.type;
+
+    f.key = package_key(a, type, name);
     const struct meta_format *rules = package_rules(a, type, f.key);
     char *spelling = arena_strdup(a, f.key), *dot = spelling;
 
@@ -437,6 +446,18 @@ void package_find(struct meta_reader *r, struct arena *a, const char *type, cons
             names_find(&f, spelling, spelling);
         *dot++ = '.';
     }
+}
+
+void package_find(struct meta_reader *r, struct arena *a, const char *type, const char *name,
+                  void (*each)(const struct package_stored *stored, void *arg), void *arg)
+{
+    spellings_find((struct finding){ r, a, type, .each = each, .arg = arg }, name);
+}
+
+void package_find_respelled(struct meta_reader *r, struct arena *a, const char *type, const char *name,
+                            void (*each)(const struct package_stored *stored, void *arg), void *arg)
+{
+    spellings_find((struct finding){ r, a, type, .each = each, .arg = arg, .known_name = name }, name);
 }
 
 const char *package_stored_version(struct arena *a, const struct package_stored *stored, const char *key)
@@ -481,7 +502,8 @@ void package_respell(struct meta_reader *r, struct arena *a, int64_t repo_id, co
 
     if (package_rules(a, type, *name) != type_rules(type)) /* a stem stands for many packages */
         return;
-    package_find(r, a, type, *name, on_spelling, &found);
+    spellings_find((struct finding){ r, a, type, .each = on_spelling, .arg = &found, .repo_id = repo_id },
+                   *name);
     *name = found.name ? found.name : *name;
     *version = found.version ? found.version : *version;
 }

@@ -9,26 +9,20 @@
 #define UNCOUNTED                                                                                            \
     "(SELECT repo_id, name, iif((SELECT type GLOB 'docker*' FROM repository WHERE id = ?1), "                \
     "(SELECT sum(size) FROM artifact WHERE repo_id = ?1 AND path > a.name || '/_' "                          \
-    "AND path < a.name || '/`' AND NOT instr(path, '/_tags/')), sum(size)) AS bytes "                        \
+    "AND path < a.name || '/`' AND NOT instr(path, '/_tags/')), sum(size)) AS bytes, max(created_ms) AS "    \
+    "updated_ms "                                                                                            \
     "FROM artifact a WHERE repo_id = ?1 AND doc IS NOT NULL GROUP BY name)"
 
-#define UNVERSIONED_FILE "FROM artifact WHERE repo_id = ?1 AND version = '' AND path = "
-#define DATE                                                                                                 \
-    "ifnull((SELECT created_ms " UNVERSIONED_FILE "u.name AND (SELECT type GLOB 'file*' FROM repository "    \
-    "WHERE id = ?1)), (SELECT max(created_ms) FROM artifact "                                                \
-    "WHERE repo_id = ?1 AND name = u.name AND doc IS NOT NULL))"
-
-#define WALK(table, value)                                                                                   \
-    "SELECT name, " value " FROM " table " u "                                                               \
-    "WHERE repo_id = ?1 AND name >= ?2 AND name < ?2 || x'ff' ORDER BY name"
-/* The prefix is no range here, so that SQLite reads the index of sizes instead of sorting. */
-#define WALK_BY_SIZE(table, order)                                                                           \
-    "SELECT name, bytes FROM " table " WHERE repo_id = ?1 AND instr(name, ?2) = 1 ORDER BY " order
+/* The prefix is not given as a range, so that SQLite reads the index of the order instead of sorting. */
+#define WALK(table, value, direction)                                                                        \
+    "SELECT name, " value " FROM " table " WHERE repo_id = ?1 AND instr(name, ?2) = 1 "                      \
+    "ORDER BY " value " " direction ", name " direction
 #define WALKS(table)                                                                                         \
     {                                                                                                        \
-        [WALK_SIZES] = WALK(table, "bytes"), [WALK_DATES] = WALK(table, DATE),                               \
-        [WALK_LARGEST_FIRST] = WALK_BY_SIZE(table, "bytes DESC, name DESC"),                                 \
-        [WALK_SMALLEST_FIRST] = WALK_BY_SIZE(table, "bytes, name"),                                          \
+        [WALK_LARGEST_FIRST] = WALK(table, "bytes", "DESC"),                                                 \
+        [WALK_SMALLEST_FIRST] = WALK(table, "bytes", "ASC"),                                                 \
+        [WALK_NEWEST_FIRST] = WALK(table, "updated_ms", "DESC"),                                             \
+        [WALK_OLDEST_FIRST] = WALK(table, "updated_ms", "ASC"),                                              \
     }
 
 bool packages_are_counted(struct meta_reader *r)
@@ -43,7 +37,7 @@ int64_t package_size(struct meta_reader *r, int64_t repo_id, const char *name)
         return sql_number(r, "SELECT bytes FROM package_usage WHERE repo_id = ? AND name = ?", repo_id, name);
     return sql_number(r,
                       "SELECT bytes FROM " UNCOUNTED " WHERE name = ?2 "
-                      "UNION ALL SELECT size " UNVERSIONED_FILE "?2",
+                      "UNION ALL SELECT size FROM artifact WHERE repo_id = ?1 AND path = ?2",
                       repo_id, name);
 }
 

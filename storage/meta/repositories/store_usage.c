@@ -134,7 +134,7 @@ bool repository_has_files(struct meta_reader *r, int64_t repo_id)
 #define FILE_COUNT(view, rewrite)                                                                            \
     "INSERT INTO " view " SELECT repo_id, blob_id, ?3 FROM artifact" COUNTED_FILE(rewrite)
 #define PACKAGE_COUNT                                                                                        \
-    "INSERT INTO package_usage_change SELECT repo_id, package, bytes, ?3 "                                   \
+    "INSERT INTO package_usage_change SELECT *, ?3 "                                                         \
     "FROM package_file" COUNTED_FILE("sizes of packages")
 
 void store_count_file(struct txn *t, int64_t repo_id, const char *path, int64_t change)
@@ -147,6 +147,12 @@ void store_count_file(struct txn *t, int64_t repo_id, const char *path, int64_t 
                      change) == OK);
     if (txn_has(t, "package_usage"))
         check(sql_do(t, PACKAGE_COUNT, "isi", repo_id, path, change) == OK);
+}
+
+void package_date_changed(struct txn *t, int64_t repo_id, const char *path)
+{
+    if (txn_has(t, "package_usage"))
+        check(sql_do(t, PACKAGE_COUNT, "isi", repo_id, path, (int64_t)0) == OK);
 }
 
 bool package_usage_forget(struct txn *t, int64_t repo_id)

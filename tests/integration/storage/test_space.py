@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A package has one name and one size in every list, and `pantera storage usage` shows the largest."""
 import os
+import time
 from urllib.parse import quote
 
 import pytest
@@ -10,7 +11,7 @@ from deletions import delete_repository_for_good
 from drivers import FORMATS
 from image_site import ImageSite, image_of
 from oci import sha
-from pantera import figure_of, wait_until
+from pantera import PASSWORD, USER, figure_of, wait_until
 from retention_site import running_site_fixture, site_fixture
 
 __all__ = ["running_site_fixture", "site_fixture"]
@@ -79,6 +80,36 @@ def test_a_group_is_sorted_by_the_sum_of_its_members(make_node):
     assert listed(admin, "all") == [("a", 70), ("c", 60), ("b", 50)]
     assert listed(admin, "all", "sort=size&offset=1&limit=1") == [("c", 60)]
     assert listed(admin, "two", "sort=size&sort_dir=asc&offset=1") == [("c", 60)]
+
+
+def test_a_hidden_upstream_package_does_not_count_in_a_group(make_node):
+    admin = make_node().admin()
+    create(admin, "public", "maven")
+    create(admin, "ours", "maven")
+    remote = {"url": f"http://127.0.0.1:{admin.node.port}/public", "username": USER, "password": PASSWORD}
+    create(admin, "mirror", "maven-proxy", remotes=[remote])
+    create(admin, "all", "maven-group", members=["ours", "mirror"])
+    for name, size in (("a", 900), ("b", 300), ("c", 200)):
+        admin.put(f"/public/g/{name}/1/{name}-1.bin", b"x" * size)
+        admin.get(f"/mirror/g/{name}/1/{name}-1.bin")
+    wait_until("the cache", lambda: len(listed(admin, "mirror")) == 3)
+    admin.put("/ours/g/a/2/a-2.bin", b"x" * 100)
+    pages = [listed(admin, "all", f"sort=size&limit=1&offset={offset}") for offset in range(4)]
+    assert pages == [[("g:b", 300)], [("g:c", 200)], [("g:a", 100)], []]
+    assert listed(admin, "all", "sort=size&sort_dir=asc&limit=1") == [("g:a", 100)]
+
+
+def test_the_order_by_date_follows_deletions_and_restores(make_node):
+    admin = make_node().admin()
+    for path in ("a/1/a-1.zip", "b/file", "a/2/a-2.zip", "c/file"):
+        admin.put(f"/files/{path}", b"x")
+        time.sleep(0.002)  # Dates count milliseconds.
+    before = listed(admin, "files", "sort=updated")
+    assert before == [("c/file", 1), ("a", 2), ("b/file", 1)]
+    assert admin.repo("DELETE", "/files/a/2/a-2.zip").status == 204
+    assert listed(admin, "files", "sort=updated") == [("c/file", 1), ("b/file", 1), ("a", 1)]
+    admin.must("POST", "/repositories/files/restore", {"path": "a/2/a-2.zip"})
+    assert listed(admin, "files", "sort=updated") == before
 
 
 @pytest.mark.parametrize("keep_deleted", ["7d", "0d"])

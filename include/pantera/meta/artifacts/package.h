@@ -79,6 +79,9 @@ struct package_stored {
  * with that path. It stops after 10,000 versions. Strings are valid until `each` returns. */
 void package_find(struct meta_reader *r, struct arena *a, const char *type, const char *name,
                   void (*each)(const struct package_stored *stored, void *arg), void *arg);
+/* The same, but faster, because it may leave out what is stored under exactly this name. */
+void package_find_respelled(struct meta_reader *r, struct arena *a, const char *type, const char *name,
+                            void (*each)(const struct package_stored *stored, void *arg), void *arg);
 /* The version by which blocks and advisories of the package `key` name what package_find has found: "" for a
  * file outside of packages. NULL: they do not name it. For example, a generic file is found by its file name
  * too, but only its path names it. */

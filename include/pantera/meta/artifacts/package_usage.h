@@ -12,14 +12,9 @@
 bool packages_are_counted(struct meta_reader *r);
 int64_t package_size(struct meta_reader *r, int64_t repo_id, const char *name);
 
-/* Returns false to end the walk. `name` is valid until it returns. */
+enum package_walk { WALK_LARGEST_FIRST, WALK_SMALLEST_FIRST, WALK_NEWEST_FIRST, WALK_OLDEST_FIRST };
+/* Returns false to end the walk. `value` is the size or the date. `name` is valid until it returns. */
 typedef bool package_visit_fn(const char *name, int64_t value, void *arg);
-enum package_walk {
-    WALK_SIZES, /* in the order of the names */
-    WALK_DATES, /* the same order; the value is package_row.updated_ms */
-    WALK_LARGEST_FIRST,
-    WALK_SMALLEST_FIRST,
-};
 /* Visits the packages whose names begin with `prefix`. Unlike package_list, it also finds an image of which
  * only layers are stored. */
 void packages_walk(struct meta_reader *r, int64_t repo_id, const char *prefix, enum package_walk walk,
