@@ -6,6 +6,7 @@ from command_line import Cli
 from fake_clock import stopped_replica
 from image_kinds import push, push_platforms
 from image_site import ImageSite
+from pantera import PASSWORD, Client
 from retention_site import import_aged, running_site_fixture, site_fixture
 
 __all__ = ["running_site_fixture", "site_fixture"]
@@ -176,3 +177,16 @@ def test_a_warning_admits_that_the_search_stopped_early(site):
 def test_rules_without_a_clear_meaning_are_rejected(site, keys):
     response = save(site, keys | {"older_than": "1d"})
     assert response.status == 400 and next(iter(keys)).encode() in response.body
+
+
+def test_warnings_reveal_no_names_without_permission_to_read(site):
+    site.create("file")
+    upload(site, "secret-plan.txt")
+    permissions = {"api_repository_permissions": ["create", "update"], site.repo: ["write"]}
+    site.client.must("PUT", "/roles/editor", {"permissions": permissions})
+    site.client.must("PUT", "/users/editor", {"pass": PASSWORD, "roles": ["editor"]})
+    repo = {"type": "file", "storage": "default", "retention": [{"match": "x", "older_than": "1d"}]}
+    editor = Client(site.node, "editor", PASSWORD)
+    response = editor.api("PUT", f"/repositories/{site.repo}", {"repo": repo})
+    assert "secret-plan" not in f"{response.headers} {response.body}"
+    assert b"permission to read" in editor.api("PUT", "/repositories/unreadable", {"repo": repo}).body
