@@ -22,7 +22,8 @@ CREATE VIEW package_file AS
         END AS package,
         iif(type GLOB 'docker*' AND instr(path, '/_tags/'), 0, size) AS bytes,
         iif(doc IS NULL, 0, created_ms) AS created_ms
-    FROM (SELECT a.repo_id, a.path, a.name, a.version, a.doc, a.size, a.created_ms, ifnull(r.type, d.type) AS type
+    FROM (SELECT a.repo_id, a.path, a.name, a.version, a.doc, a.size, a.created_ms,
+            ifnull(r.type, d.type) AS type
         FROM artifact a
         LEFT JOIN repository r ON r.id = a.repo_id
         LEFT JOIN deleted_repository k ON k.repo_id = a.repo_id
@@ -39,10 +40,13 @@ CREATE TRIGGER package_usage_changed INSTEAD OF INSERT ON package_usage_change W
             updated_ms = CASE
                 WHEN new.files > 0 THEN max(updated_ms, new.created_ms)
                 WHEN files = 1 THEN new.created_ms
-                ELSE ifnull((SELECT created_ms FROM artifact a WHERE a.repo_id = new.repo_id AND a.name = new.name
-                    AND doc IS NOT NULL AND (new.files = 0 OR path <> new.path) ORDER BY created_ms DESC LIMIT 1), 0)
+                ELSE ifnull((SELECT created_ms FROM artifact a
+                    WHERE a.repo_id = new.repo_id AND a.name = new.name AND doc IS NOT NULL
+                        AND (new.files = 0 OR path <> new.path)
+                    ORDER BY created_ms DESC LIMIT 1), 0)
             END;
-    DELETE FROM package_usage WHERE new.files < 0 AND repo_id = new.repo_id AND name = new.name AND files <= 0;
+    DELETE FROM package_usage
+        WHERE new.files < 0 AND repo_id = new.repo_id AND name = new.name AND files <= 0;
 END;
 
 INSERT INTO rewrite (name, subject, statement) VALUES ('sizes of packages', 'artifact',

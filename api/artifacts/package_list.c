@@ -14,6 +14,7 @@
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/package_usage.h"
 #include "pantera/meta/policy/advisory_rule.h"
+#include "pantera/meta/policy/file_name.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/search/summary.h"
 #include "pantera/registry/document.h"
@@ -103,7 +104,7 @@ static struct twins twins_find(const struct package_listing *l, const struct mem
     struct twins t = { .listing = l, .of = of };
     unsigned kept = 0;
 
-    if (l->member_count > 1)
+    if (l->member_count > 1 && !type_names_paths(l->type)) /* a path has only one spelling */
         package_find_respelled(l->reader, l->arena, l->type, of->row.name, on_twin, &t);
     for (unsigned i = 0; i < t.count; i++) {
         struct member_row m = t.list[i];
@@ -136,6 +137,17 @@ static const char *member_prefix(const struct package_listing *l, int64_t member
     return package_key(l->arena, l->type, l->prefix);
 }
 
+/* Replaces the row by the member's next one. The prefix "app" also finds the file "nightly/app.zip". */
+static bool row_advance(const struct package_listing *l, const char *prefix, struct member_row *m)
+{
+    bool may_be_file_name = type_names_paths(l->type) && *prefix && !strchr(prefix, '/');
+
+    if (!may_be_file_name || !packages_are_counted(l->reader))
+        return package_list(l->reader, l->arena, m->member_id, prefix, m->row.name, 1, &m->row);
+    const char *name = generic_name_next(l->reader, l->arena, m->member_id, prefix, m->row.name);
+    return name && package_list(l->reader, l->arena, m->member_id, name, NULL, 1, &m->row);
+}
+
 /* One row more than the page has tells whether there is another page. */
 static void member_read(struct package_listing *l, int64_t member_id)
 {
@@ -144,7 +156,7 @@ static void member_read(struct package_listing *l, int64_t member_id)
     const char *prefix = member_prefix(l, member_id);
 
     for (unsigned read = 0; read < READ_MAX && l->count < end; read++) {
-        if (!package_list(l->reader, l->arena, member_id, prefix, m.row.name, 1, &m.row))
+        if (!row_advance(l, prefix, &m))
             return;
         if (row_is_shown(l, &m) && is_first_spelling(l, &m))
             row_add(l, &m);

@@ -88,3 +88,9 @@ def _(s):
     s.expect(415, "POST", url, body=b"x", headers={"Content-Type": "text/plain"})
     s.expect(404, "POST", "/repositories/none/components", body=form, headers=headers)
     s.expect((403, 404), "POST", url, body=form, headers=headers, as_=no_right_on_it(s, repo))
+
+
+@case("GET /dashboard/space", "200")
+def _(s):
+    s.repo()
+    s.expect(200, "GET", "/dashboard/space", shape={"repositories": [{"size": int}], "packages": list})

@@ -758,12 +758,6 @@ def _(s):
     s.expect(200, "GET", "/dashboard/repositories", shape={"items": [{"name": str, "package_count": int}]})
 
 
-@case("GET /dashboard/space", "200")
-def _(s):
-    s.repo()
-    s.expect(200, "GET", "/dashboard/space", shape={"repositories": [{"size": int}], "packages": list})
-
-
 @case("GET /dashboard/requests", "200")
 def _(s):
     r = s.expect(200, "GET", "/dashboard/requests", shape={"period": str, "data": list})

@@ -68,6 +68,7 @@ CASES = {
                       ["StoreFails"]),
     "directory": ([HEALTHY | {"pantera_ldap_server_failures_total": RISING}], ["DirectoryFails"]),
     "webhook": ([HEALTHY | {"pantera_webhooks_failing": ONE}], ["WebhookFails"]),
+    "quota": ([HEALTHY | {"pantera_quotas_nearly_full": ONE}], ["QuotaNearlyFull"]),
     "periodic": ([HEALTHY | {GARBAGE: ONE}], ["PeriodicWorkFails"]),
     "sandbox": ([HEALTHY | {"pantera_sandbox_failures_total": RISING}], ["SandboxFails"]),
     "damaged": ([HEALTHY | {"pantera_replica_damaged": ONE}], ["ReplicaDamaged"]),

@@ -535,10 +535,8 @@ static enum err item_restore(struct txn *t, const json_t *args, struct put *p, s
     if ((e = path_set(t, p, &c, copy.blob_id, why)))
         return e;
     deleted_restored(t, &copy);
-    e = sql_do(t, "UPDATE artifact SET created_ms = ? WHERE repo_id = ? AND path = ?", "iis", copy.created_ms,
-               p->repo_id, p->path);
-    package_date_changed(t, p->repo_id, p->path);
-    return e;
+    file_date_set(t, p->repo_id, p->path, copy.created_ms);
+    return OK;
 }
 
 /* With an `_audit` of its own, the item is logged like the operation artifact.delete. */
@@ -640,12 +638,7 @@ static enum err item_inherit(struct txn *t, const json_t *item, const struct put
     pin_promoted(t, original.repo_id, original.path, p->repo_id);
     properties_copy(t, original.repo_id, original.path, p->repo_id, p->path);
     import_label_copy(t, original.repo_id, original.path, p->repo_id, p->path);
-    e = sql_do(t,
-               "UPDATE artifact SET (owner, created_ms) = (SELECT owner, created_ms FROM artifact "
-               "WHERE repo_id = ?1 AND path = ?2) WHERE repo_id = ?3 AND path = ?4 AND modified_ms >= ?5",
-               "isisi", original.repo_id, original.path, p->repo_id, p->path, txn_date(t));
-    package_date_changed(t, p->repo_id, p->path);
-    return e;
+    return file_authorship_copy(t, original.repo_id, original.path, p->repo_id, p->path);
 }
 
 /* Runs a commit that only takes files from its repository, so no quota applies. */

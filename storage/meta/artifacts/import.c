@@ -251,9 +251,7 @@ void import_created(struct txn *t, const json_t *args, const char *path)
     if (label.name || label.version || label.released_ms >= 0)
         import_label_write(t, arg_int(args, "repo_id", 0), path, label);
     if (created >= 0)
-        check(!sql_do(t, "UPDATE artifact SET created_ms = ? WHERE repo_id = ? AND path = ?", "iis", created,
-                      arg_int(args, "repo_id", 0), path));
-    package_date_changed(t, arg_int(args, "repo_id", 0), path);
+        file_date_set(t, arg_int(args, "repo_id", 0), path, created);
 }
 
 enum err op_import_put(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tells imported files from those that were published here. */
+/* Tells imported files from those that were published here, and sets their original dates. */
 #include "storage/meta/artifacts/origin.h"
 
 #include "pantera/base/json.h"
 #include "pantera/meta/artifacts/import.h"
+#include "pantera/meta/time.h"
 #include "storage/meta/artifacts/objects.h"
 
 const char *import_origin(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path)
@@ -55,4 +56,24 @@ void origin_write(struct txn *t, int64_t repo_id, const char *path, struct file_
                      "siis", origin.from, ms, repo_id, path) == OK);
     if (ms > 0)
         package_date_changed(t, repo_id, path);
+}
+
+void file_date_set(struct txn *t, int64_t repo_id, const char *path, int64_t created_ms)
+{
+    check(sql_do(t, "UPDATE artifact SET created_ms = ? WHERE repo_id = ? AND path = ?", "iis", created_ms,
+                 repo_id, path) == OK);
+    package_date_changed(t, repo_id, path);
+}
+
+enum err file_authorship_copy(struct txn *t, int64_t from_repo_id, const char *from_path, int64_t repo_id,
+                              const char *path)
+{
+    enum err e =
+        sql_do(t,
+               "UPDATE artifact SET (owner, created_ms) = (SELECT owner, created_ms FROM artifact "
+               "WHERE repo_id = ?1 AND path = ?2) WHERE repo_id = ?3 AND path = ?4 AND modified_ms >= ?5",
+               "isisi", from_repo_id, from_path, repo_id, path, txn_date(t));
+
+    package_date_changed(t, repo_id, path);
+    return e;
 }

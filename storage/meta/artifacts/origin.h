@@ -29,4 +29,9 @@ enum err artifact_put_from(struct txn *t, const json_t *args, struct file_origin
 bool origin_protects(struct txn *t, int64_t repo_id, const char *path, struct file_origin origin);
 void origin_write(struct txn *t, int64_t repo_id, const char *path, struct file_origin origin);
 
+void file_date_set(struct txn *t, int64_t repo_id, const char *path, int64_t created_ms);
+/* Gives a copy the owner and the date of its original, if this operation has written the copy. */
+enum err file_authorship_copy(struct txn *t, int64_t from_repo_id, const char *from_path, int64_t repo_id,
+                              const char *path);
+
 #endif

@@ -3,27 +3,50 @@
  * them. */
 #include "pantera/meta/artifacts/package_usage.h"
 
+#include "pantera/meta/policy/file_name.h"
+#include "pantera/meta/repositories/format.h"
 #include "storage/meta/sql.h"
 
-/* Stands in for the table during an upgrade. '`' is the byte after '_'. */
+/* Stands in for the table during an upgrade. ?3 is tags_folder, and '`' is the byte after '_'. */
 #define UNCOUNTED                                                                                            \
-    "(SELECT repo_id, name, iif((SELECT type GLOB 'docker*' FROM repository WHERE id = ?1), "                \
+    "(SELECT repo_id, name, iif(?3 <> '', "                                                                  \
     "(SELECT sum(size) FROM artifact WHERE repo_id = ?1 AND path > a.name || '/_' "                          \
-    "AND path < a.name || '/`' AND NOT instr(path, '/_tags/')), sum(size)) AS bytes, max(created_ms) AS "    \
+    "AND path < a.name || '/`' AND NOT instr(path, ?3)), sum(size)) AS bytes, max(created_ms) AS "           \
     "updated_ms "                                                                                            \
     "FROM artifact a WHERE repo_id = ?1 AND doc IS NOT NULL GROUP BY name)"
 
 /* The prefix is not given as a range, so that SQLite reads the index of the order instead of sorting. */
-#define WALK(table, value, direction)                                                                        \
-    "SELECT name, " value " FROM " table " WHERE repo_id = ?1 AND instr(name, ?2) = 1 "                      \
-    "ORDER BY " value " " direction ", name " direction
-#define WALKS(table)                                                                                         \
+#define NAME_MATCHES "instr(name, ?2) = 1"
+#define FILE_NAME "substr(name, length(rtrim(name, replace(name, '/', ''))) + 1)"
+/* ?3: the names are paths. The first instr only saves time. */
+#define EITHER_MATCHES                                                                                       \
+    "(" NAME_MATCHES " OR (?3 AND instr(name, '/' || ?2) AND instr(" FILE_NAME ", ?2) = 1))"
+
+#define WALK(rows, value, direction)                                                                         \
+    "SELECT name, " value " FROM " rows " AND repo_id = ?1 ORDER BY " value " " direction ", "               \
+                                                                                          "name " direction
+#define WALKS(rows)                                                                                          \
     {                                                                                                        \
-        [WALK_LARGEST_FIRST] = WALK(table, "bytes", "DESC"),                                                 \
-        [WALK_SMALLEST_FIRST] = WALK(table, "bytes", "ASC"),                                                 \
-        [WALK_NEWEST_FIRST] = WALK(table, "updated_ms", "DESC"),                                             \
-        [WALK_OLDEST_FIRST] = WALK(table, "updated_ms", "ASC"),                                              \
+        [WALK_LARGEST_FIRST] = WALK(rows, "bytes", "DESC"),                                                  \
+        [WALK_SMALLEST_FIRST] = WALK(rows, "bytes", "ASC"),                                                  \
+        [WALK_NEWEST_FIRST] = WALK(rows, "updated_ms", "DESC"),                                              \
+        [WALK_OLDEST_FIRST] = WALK(rows, "updated_ms", "ASC"),                                               \
     }
+
+struct layout {
+    const char *tags_folder; /* "" unless the repository stores images */
+    bool names_paths;
+};
+
+static struct layout layout_of(struct meta_reader *r, int64_t repo_id)
+{
+    struct sql *q = sql_query(r, "SELECT type FROM repository WHERE id = ?", repo_id);
+    const char *type = sql_row(q) ? sql_str(q, 0, NULL) : "";
+    struct layout layout = { type_versions(type), type_names_paths(type) };
+
+    sql_end(q);
+    return layout;
+}
 
 bool packages_are_counted(struct meta_reader *r)
 {
@@ -38,18 +61,30 @@ int64_t package_size(struct meta_reader *r, int64_t repo_id, const char *name)
     return sql_number(r,
                       "SELECT bytes FROM " UNCOUNTED " WHERE name = ?2 "
                       "UNION ALL SELECT size FROM artifact WHERE repo_id = ?1 AND path = ?2",
-                      repo_id, name);
+                      repo_id, name, layout_of(r, repo_id).tags_folder);
 }
 
 void packages_walk(struct meta_reader *r, int64_t repo_id, const char *prefix, enum package_walk walk,
                    package_visit_fn *visit, void *arg)
 {
-    static const char *const counted[] = WALKS("package_usage");
-    static const char *const uncounted[] = WALKS(UNCOUNTED);
-    struct sql *q = sql_query(r, packages_are_counted(r) ? counted[walk] : uncounted[walk], repo_id, prefix);
+    static const char *const counted[] = WALKS("package_usage WHERE " EITHER_MATCHES);
+    static const char *const uncounted[] = WALKS(UNCOUNTED " WHERE " NAME_MATCHES);
+    struct sql *q = NULL;
 
+    if (packages_are_counted(r))
+        q = sql_query(r, counted[walk], repo_id, prefix, (int64_t)layout_of(r, repo_id).names_paths);
+    else
+        q = sql_query(r, uncounted[walk], repo_id, prefix, layout_of(r, repo_id).tags_folder);
     while (sql_row(q))
         if (!visit(sql_str(q, 0, NULL), sql_int(q, 1), arg))
             break;
     sql_end(q);
+}
+
+const char *generic_name_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
+                              const char *after)
+{
+    return sql_text(
+        r, a, "SELECT min(name) FROM package_usage WHERE repo_id = ?1 AND name > ?4 AND " EITHER_MATCHES,
+        repo_id, prefix, (int64_t) true, after ? after : "");
 }

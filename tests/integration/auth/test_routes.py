@@ -55,7 +55,7 @@ OWN_ACCOUNT = """auth_sessions_get auth_me_get auth_generate_post auth_tokens_ge
     npm.npm_tokens_list npm.npm_tokens_post npm.npm_profile_get npm.npm_profile_post pakx.pakx_device_page
     pakx.pakx_device_answer pakx.pakx_tokens_list pakx.pakx_tokens_post pakx.pakx_export pakx.pakx_erase"""
 FOR_USERS = """dashboard_stats_get dashboard_types_get dashboard_requests_get repository_types_list
-    usage_traffic_get usage_repositories_get config_objects_list advisory_matches_get
+    usage_traffic_get usage_repositories_get space_get config_objects_list advisory_matches_get
     repository_types_get read_only_get explain_get affected_get events_get denia_node denia_projects_list
     denia_projects_get denia_members_list denia_registries_list denia_registries_get denia_cache_gc
     panguard_events affected_post scans_due_get scim_config_get scim_resource_types_get scim_schemas_get"""

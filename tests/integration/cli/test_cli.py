@@ -440,7 +440,7 @@ def test_files_and_packages(server, cli):
     with ThreadPoolExecutor(8) as pool:
         list(pool.map(lambda name: admin.put(f"/uploads/many/{name}", b"x"), names))
     assert [f["name"] for f in cli.json("file", "list", "uploads", "many")] == names
-    assert [p["name"] for p in cli.json("package", "list", "uploads", "n")] == names
+    assert [p["name"] for p in cli.json("package", "list", "uploads", "n")] == [f"many/{n}" for n in names]
 
 
 def test_own_account(server, cli, new):

@@ -80,6 +80,10 @@ def test_a_group_is_sorted_by_the_sum_of_its_members(make_node):
     assert listed(admin, "all") == [("a", 70), ("c", 60), ("b", 50)]
     assert listed(admin, "all", "sort=size&offset=1&limit=1") == [("c", 60)]
     assert listed(admin, "two", "sort=size&sort_dir=asc&offset=1") == [("c", 60)]
+    for repo in ("one", "two"):
+        admin.put(f"/{repo}/z/app.zip", b"x")
+    admin.put("/two/app.zip", b"x")
+    assert listed(admin, "all", "prefix=app") == [("app.zip", 1), ("z/app.zip", 2)]
 
 
 def test_a_hidden_upstream_package_does_not_count_in_a_group(make_node):
@@ -120,7 +124,8 @@ def test_a_generic_file_is_deleted_and_blocked_without_its_namesakes(make_node, 
     for path in paths:
         admin.put(f"/builds/{path}", b"a longer first upload")
         admin.put(f"/builds/{path}", path.encode())
-    assert listed(admin, "builds", "") == [(path, len(path)) for path in paths]
+    for query in ("", "prefix=app", "prefix=app&sort=size"):
+        assert sorted(listed(admin, "builds", query)) == [(path, len(path)) for path in paths]
     for path in paths:
         (version,) = admin.must("GET", f"{api}/{path}?version=")["versions"]
         assert [file["path"] for file in version["files"]] == [path]

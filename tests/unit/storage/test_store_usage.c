@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The counts of a store stay exact while an upgrade counts the existing files. */
+#include "pantera/meta/artifacts/package_usage.h"
 #include "pantera/meta/repositories/store_usage.h"
 #include "tests/unit/storage/fx_meta.h"
 
@@ -48,9 +49,34 @@ static void writes_between_the_steps_count_once(void **state)
     fx_meta_close(&fx);
 }
 
+static void packages_count_once_too(void **state)
+{
+    struct fx_meta fx;
+    unsigned round = 0;
+
+    fx_meta_open_at(&fx, V0_7);
+    fx_meta_basics(&fx);
+    files_change(&fx, round++);
+    fx_meta_migrate(&fx, meta_schema_known());
+    while (!packages_are_counted(fx.reader)) {
+        files_change(&fx, round++);
+        fx.meta->budget.time_us = 0;
+        assert_int_equal(fx_run(&fx, "rewrite.step", json_object(), NULL), OK);
+        fx.meta->budget.time_us = UINT64_MAX;
+    }
+    assert_true(round > 4);
+    int64_t files = fx_int(&fx, "SELECT count(*) FROM artifact");
+    assert_int_equal(fx_int(&fx, "SELECT count(*) FROM package_usage"), files);
+    assert_int_equal(fx_int(&fx, "SELECT count(*) FROM package_usage u JOIN artifact ON path = u.name "
+                                 "WHERE files = 1 AND bytes = size AND updated_ms = created_ms"),
+                     files);
+    fx_meta_close(&fx);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = { cmocka_unit_test(writes_between_the_steps_count_once) };
+    const struct CMUnitTest tests[] = { cmocka_unit_test(writes_between_the_steps_count_once),
+                                        cmocka_unit_test(packages_count_once_too) };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

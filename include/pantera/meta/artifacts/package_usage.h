@@ -7,6 +7,7 @@
 #ifndef PANTERA_META_PACKAGE_USAGE_H
 #define PANTERA_META_PACKAGE_USAGE_H
 
+#include "pantera/base/arena.h"
 #include "pantera/meta.h"
 
 bool packages_are_counted(struct meta_reader *r);
@@ -15,9 +16,13 @@ int64_t package_size(struct meta_reader *r, int64_t repo_id, const char *name);
 enum package_walk { WALK_LARGEST_FIRST, WALK_SMALLEST_FIRST, WALK_NEWEST_FIRST, WALK_OLDEST_FIRST };
 /* Returns false to end the walk. `value` is the size or the date. `name` is valid until it returns. */
 typedef bool package_visit_fn(const char *name, int64_t value, void *arg);
-/* Visits the packages whose names begin with `prefix`. Unlike package_list, it also finds an image of which
- * only layers are stored. */
+/* Visits the packages whose names begin with `prefix`, and the generic files whose file names do. Unlike
+ * package_list, it also finds an image of which only layers are stored. */
 void packages_walk(struct meta_reader *r, int64_t repo_id, const char *prefix, enum package_walk walk,
                    package_visit_fn *visit, void *arg);
+/* The first name after `after` (or NULL) that matches in this way, in a generic repository whose packages are
+ * counted. NULL: there is none. */
+const char *generic_name_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
+                              const char *after);
 
 #endif
