@@ -43,7 +43,8 @@ def test_lists_mark_blocked_packages(make_node):
         admin.put(f"/files/{path}", path.encode())
     block(admin, format="file", package="one/a")
     block(admin, digest=sha(b"b"))
-    assert marks(admin, "/repositories/files/packages") == {"a": "some", "b": "all", "c": None}
+    wanted = {"one/a": "all", "two/a": None, "b": "all", "c": None}
+    assert marks(admin, "/repositories/files/packages") == wanted
 
 
 @pytest.mark.parametrize("by", ["tag", "version", "digest"])
