@@ -254,7 +254,8 @@ static bool ranking_add(const char *name, int64_t value, void *ranking)
     if (!known) {
         all->list = arena_grow(l->arena, all->list, all->count, sizeof *all->list);
         all->list[all->count++] = (struct ranked){ .totals.key = key };
-        json_object_set_new_nocheck(all->positions, key, json_integer((json_int_t)position));
+        if (all->member_id != l->members[l->member_count - 1]) /* only later members look it up */
+            json_object_set_new_nocheck(all->positions, key, json_integer((json_int_t)position));
     }
     struct ranked *package = &all->list[position];
     holding->next = package->holdings;

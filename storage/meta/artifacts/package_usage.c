@@ -24,7 +24,7 @@
 
 #define WALK(rows, value, direction)                                                                         \
     "SELECT name, " value " FROM " rows " AND repo_id = ?1 ORDER BY " value " " direction ", "               \
-                                                                                          "name " direction
+    "name " direction
 #define WALKS(rows)                                                                                          \
     {                                                                                                        \
         [WALK_LARGEST_FIRST] = WALK(rows, "bytes", "DESC"),                                                  \
