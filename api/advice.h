@@ -39,6 +39,8 @@ void advise_storage_location(struct http_request *req, int64_t repo_id, const ch
 const char *api_repository_type(struct http_request *req, const char *name);
 /* Says how much a change of the repository's `keep_deleted` will purge. `repo` has its new keys. */
 void advise_keep_deleted(struct http_request *req, const char *name, const json_t *repo);
+/* Says what a change of a group's proxies means for the versions that it has served. */
+void advise_group_members(struct http_request *req, const char *name, const json_t *config);
 void advise_storage_deletion(struct http_request *req, int64_t repo_id, const char *name);
 
 #endif

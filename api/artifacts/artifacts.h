@@ -58,6 +58,9 @@ void package_parts_separate(json_t *page);
 
 /* package_merge.c: adds the page of a group's later member to `page`. Both have their versions by name. */
 void package_page_merge(json_t *page, const json_t *later);
+/* Removes a proxy's versions that the group has served from another proxy. */
+void page_versions_yield(struct http_request *req, const struct repo *group, const struct repo *member,
+                         const char *package, json_t *versions);
 
 /* search.c: makes the job's query from `text`, ?repo= and ?type=. It sends no response, but sets j->err. */
 struct search_job;

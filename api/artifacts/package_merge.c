@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Joins the pages that the members of a group have of one package. As in the group's indexes, the first
- * member that has a tag or a version wins. */
+ * member that has a tag or a version wins, unless the group has recorded another owner. */
 #include "api/artifacts/artifacts.h"
 #include "pantera/base/json.h"
+#include "pantera/registry/document.h"
+#include "pantera/registry/recorded_owner.h"
+#include "pantera/worker.h"
 
 /* Adds the tags of `item` to the set `seen`. */
 static void tags_note(json_t *seen, const json_t *item)
@@ -74,4 +77,21 @@ void package_page_merge(json_t *page, const json_t *later)
     versions_merge(page, later);
     if (json_is_true(json_object_get(later, "hasMore")))
         json_object_set_new(page, "hasMore", json_true());
+}
+
+void page_versions_yield(struct http_request *req, const struct repo *group, const struct repo *member,
+                         const char *package, json_t *versions)
+{
+    const char *version;
+    json_t *item;
+    void *next;
+
+    if (repository_kind(member) != REPO_PROXY)
+        return;
+    json_object_foreach_safe (versions, next, version, item) {
+        const struct repo *owner =
+            owner_of_version(worker_of(req)->registry, &req->arena, group, package, version);
+        if (owner && owner->id != member->id)
+            json_object_del(versions, version);
+    }
 }

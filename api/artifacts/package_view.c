@@ -511,6 +511,7 @@ static json_t *page_make(struct http_request *req, const struct repo *asked, con
     findings_add(req, member, v);
     if (!v->brief)
         contents_note(req, member, v);
+    page_versions_yield(req, asked, member, v->package, v->versions);
     if (!json_object_size(v->versions))
         return NULL;
     const char *holder = may_see(principal_of(req), member->name) ? member->name : asked->name;

@@ -15,6 +15,7 @@
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/retention.h"
+#include "pantera/meta/repositories/identity.h"
 #include "pantera/packages/package.h"
 #include "pantera/packages/package_restore.h"
 
@@ -195,12 +196,18 @@ void free_version_post(struct http_request *req)
 {
     const struct repo *repo = artifacts_repo(req, REPO_READ);
     const char *text = json_string_at(req->call->body, "path"), *path = NULL;
+    const char *package = json_string_at(req->call->body, "package");
+    const char *version = json_string_at(req->call->body, "version");
 
     if (!repo || (text && !(path = path_read(req, repo, text, PATH_ANY))))
         return;
-    api_propose(req, "pin.free",
+    bool is_group = repository_kind(repo) == REPO_GROUP;
+    if (is_group && package && version) {
+        package = package_key(&req->arena, repo->type, package);
+        version = version_key(&req->arena, repo->type, version);
+    }
+    api_propose(req, is_group ? "owner.forget" : "pin.free",
                 json_pack("{s:I, s:s*, s:s*, s:s*}", "repo_id", (json_int_t)repo->id, "path", path, "package",
-                          json_string_at(req->call->body, "package"), "version",
-                          json_string_at(req->call->body, "version")),
+                          package, "version", version),
                 on_freed);
 }

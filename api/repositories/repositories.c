@@ -275,6 +275,7 @@ static void put_body(struct http_request *req, json_t *body)
     put->repo = json_object_get(body, "repo");
     advise_repository(req, put->repo);
     advise_keep_deleted(req, req->params[0], put->repo);
+    advise_group_members(req, req->params[0], body);
     advise_storage_change(req, req->params[0], json_string_at(put->repo, "storage"));
     args = json_pack("{s:s, s:s, s:O?, s:O, s:s, s:s}", "name", req->params[0], "type", type, "storage",
                      json_object_get(json_object_get(body, "repo"), "storage"), "config", body, "by", p->name,

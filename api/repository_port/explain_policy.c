@@ -17,6 +17,7 @@
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/verdict.h"
+#include "pantera/registry/recorded_owner.h"
 #include "pantera/reply/explain.h"
 #include "pantera/meta/policy/range.h"
 #include "pantera/meta/policy/third_party.h"
@@ -234,6 +235,8 @@ struct policy_outcome explain_policy(struct http_request *req, const struct repo
     struct written asked = explain_package(req, repo, text);
     struct policy_outcome outcome = { .asked = asked };
     size_t first_step = req->explanation->count;
+    const struct repo *owner =
+        asked.versions ? owner_of_version(w->registry, &req->arena, repo, asked.name, asked.versions) : NULL;
 
     for (const struct repo **m = registry_package_members(w->registry, &req->arena, repo, asked.name); *m;
          m++) {
@@ -245,9 +248,13 @@ struct policy_outcome explain_policy(struct http_request *req, const struct repo
             break;
         index_held_add(&q, key);
         cooldown_rows(w->reader, (*m)->id, key, on_row, &q);
+        if (*m == owner && !q.has_other_owner)
+            explain(req, "ownership", owner->name, EXPLAIN_PASSED,
+                    "owns %s %s, because the group has already served it from this member", q.name,
+                    q.version);
         if (q.has_other_owner)
             explain(req, "ownership", (*m)->name, EXPLAIN_SKIPPED,
-                    "also has %s %s, but an earlier member owns that version", q.name, q.version);
+                    "also has %s %s, but another member owns that version", q.name, q.version);
         else if (q.version)
             version_explain(&q);
         else

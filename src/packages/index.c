@@ -62,6 +62,7 @@ static bool release_claim(const struct document_request *q, const struct documen
         .unit = arena_printf(q->arena, "%s %s", release_key(r), r->variant ? r->variant : ""),
         .path = r->file_count ? r->files->path : NULL,
         .digests = r->file_count ? &r->files->digests : NULL,
+        .is_whole_version = !r->variant,
     };
     return entry_claim(q->owners, s, &entry);
 }

@@ -15,6 +15,25 @@ const struct repo *member_repo(struct registry *r, const struct group_member *m)
     return repo && repo->id == m->id ? repo : NULL;
 }
 
+unsigned members_position(const struct members *m, int64_t id)
+{
+    unsigned position = 0;
+
+    while (position < m->count && m->list[position].id != id)
+        position++;
+    return position;
+}
+
+bool member_has_file(struct registry *r, const struct group_member *m, const char *path)
+{
+    struct warm_entry *entry;
+
+    if (entry_get(r, m->id, path, &entry) != OK)
+        return false;
+    warm_release(entry);
+    return true;
+}
+
 static bool member_denies(struct registry *r, struct arena *a, const struct group_member *m,
                           const char *package)
 {

@@ -21,6 +21,8 @@ bool members_may_conceal(const struct repo *repo);
 /* Notes for an explained request which members are asked. */
 void members_explain(struct http_request *req, const struct repo *repo, const struct members *m,
                      const char *package);
+unsigned members_position(const struct members *m, int64_t id); /* m->count: it is not among them */
+bool member_has_file(struct registry *r, const struct group_member *m, const char *path);
 /* Valid until control returns to the loop. NULL: deleted, or another repository has its name
  * now. */
 const struct repo *member_repo(struct registry *r, const struct group_member *m);

@@ -50,6 +50,7 @@ static const struct watched {
     { "user_mfa", GEN_USER, FIRST_TEXT },
     { "upstream", GEN_UPSTREAM, INT_AND_TEXT },
     { "fetch_claim", GEN_CLAIM, INT_AND_TEXT },
+    { "file_owner", GEN_CLAIM, INT_AND_TEXT },
     { "upstream_purge", GEN_PURGE, FIRST_INT },
     { "cooldown_block", GEN_COOLDOWN, INT_AND_TEXT },
     { "cooldown_decision", GEN_COOLDOWN, INT_AND_TEXT },
@@ -204,6 +205,8 @@ static void hold(struct meta *m, const struct watched *w, sqlite3_changeset_iter
         hold_folders(m, sqlite3_value_int64(first), text_of(key_value(change, op, 1)));
         hold_package(m, sqlite3_value_int64(first), change, op);
     }
+    if (op == SQLITE_DELETE && strcmp(w->table, "file_owner") == 0)
+        gen_hold(&m->held, GEN_PURGE, (uint64_t)sqlite3_value_int64(first));
     if (w->kind == GEN_UPSTREAM && op != SQLITE_DELETE)
         recent_fetch_note(sqlite3_value_int64(first), text_of(key_value(change, op, 1)));
     if (w->kind == GEN_FOLDER && *text_of(key_value(change, op, 1)) == '/') /* a retired "/FOLDER/" */

@@ -21,7 +21,7 @@ WITHOUT_REQUEST = {
         "provider.report", "download.record", "download.sweep", "agent.sweep",
         "token.connect", "token.use", "garbage.hold", "blob.replace", "cache.evict", "time.settle",
         "download.note", "deleted.sweep", "webhook.report", "indexed", "queue_all", "rewrite", "base",
-        "deletion.give_way", "node.barrier"],
+        "deletion.give_way", "node.barrier", "owner.record"],
     "only a job or a sweep proposes it": [
         "job.run", "job.step", "job.end", "garbage.adopt", "retention.done", "deleted.lose", "repo.storage",
         "advisory.report", "advisory.match", "advisories",
@@ -36,7 +36,7 @@ WITHOUT_REQUEST = {
         "repo_key.add", "repo_key.delete", "project.member", "repo.put project", "repo.delete if_empty",
         "token.add secret", "device.answer", "device.take", "queue", "restore", "user.erase",
         "scim.put", "scim.delete", "deletion.purge", "repo.restore", "artifact.commit deletion_id",
-        "alias.put leaves_deleted"],
+        "alias.put leaves_deleted", "owner.forget"],
     "the node leaves it out in an older cluster": ["folder.make", "folder.forget", "open_tail", "append",
                                                    "object.park", "served.forget", "project.token"],
     "it needs a copy of a storage: test_moved_folders.py has the request": ["alias.put checked_stamp"],

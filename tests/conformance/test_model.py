@@ -51,6 +51,7 @@ class World:
         self.kind, self.package = kind, kind.packages[0]
         self.random, self.cleanup = random.Random(f"{kind} {seed}"), cleanup
         self.blocks, self.all_builds, self.is_ours = {}, {version: [] for version in VERSIONS}, False
+        self.builders, self.owners = {}, {}  # build: member; (group, version): the proxy that has served it
         cleanup.callback(self.unblock_all)
         first, second = self.proxies = [self.proxy(), self.proxy()]
         name = place.repository(kind, write_policy="allow")
@@ -104,8 +105,28 @@ class World:
     def members(self, group):
         asked = self.asked_members(group)
         if not self.kind.merges_members:
-            return [member for member in asked if member.builds][:1]
+            return [member for member in self.owner_first(asked, group, None) if member.builds][:1]
         return asked
+
+    def owner_first(self, members, group, version):
+        owner = self.owners.get((group, version))
+        if owner not in members:
+            return members
+        return [member for member in members[: members.index(owner)] if not member.relay] + [owner]
+
+    def suppliers(self, group, version):
+        return self.owner_first(self.members(group), group, version)
+
+    def note_served(self, group, version, build):
+        """conda.md: a group takes each package from the first member that has it."""
+        if self.builders[build].relay and self.kind.name != "conda":
+            unit = version if self.kind.merges_members else None
+            assert self.owners.setdefault((group, unit), self.builders[build]) is self.builders[build]
+
+    def owner_has_lost(self, group, version):
+        """Indexes without digests may still list another member's build."""
+        owner = self.owners.get((group, version))
+        return owner in self.members(group) and version not in owner.builds
 
     def passed_over(self, group):
         """Members that do not answer for the package. Pages and searches still show their files."""
@@ -125,7 +146,7 @@ class World:
         return is_blocked or self.is_young(member, version)
 
     def holders(self, group, version):
-        return [member for member in self.members(group) if version in member.builds]
+        return [member for member in self.suppliers(group, version) if version in member.builds]
 
     def winner(self, group, version):
         """All builds differ, so only the owner can supply a version."""
@@ -140,7 +161,7 @@ class World:
 
     def owner_may_have_copy(self, group, version):
         """A copy of a removed version keeps its place."""
-        known = (m for m in self.members(group) if version in m.builds or version in m.removed)
+        known = (m for m in self.suppliers(group, version) if version in m.builds or version in m.removed)
         return any(version not in first.builds for first in itertools.islice(known, 1))
 
     def hides_a_block(self, group, version):
@@ -176,6 +197,7 @@ class World:
             path = f"{member.origin}/{self.kind.file(self.package, version)}"
             import_file(self.admin, self.kind.name, path, build.body, LONG_AGO_MS)
         member.builds[version] = build.body
+        self.builders[build.body] = member
         member.had.add(version)
         self.all_builds[version].append(build.body)
         self.is_ours |= member is self.hosted
@@ -236,6 +258,11 @@ class World:
         while self.blocks:
             self.admin.must("DELETE", f"/blocks/{self.blocks.popitem()[1]}")
 
+    def free(self, *_):
+        for group in {group for group, _ in self.owners}:
+            self.admin.must("POST", f"/repositories/{group}/free", {"package": "*", "version": "*"})
+        self.owners.clear()
+
     def retain(self, *_):
         """Retention may delete any hosted version, except the last usable one."""
         hosted = self.hosted
@@ -266,7 +293,7 @@ class World:
         upstream = [self.publish, self.publish, self.remove, self.fetch, self.evict, self.cool]
         deck = [(step, self.proxies) for step in (*upstream, self.fail, self.fail_cold)]
         deck += [(step, [self.hosted]) for step in (self.publish, self.publish, self.retain)]
-        anywhere = (self.block_name, self.block_digest, self.unblock_all, self.remove)
+        anywhere = (self.block_name, self.block_digest, self.unblock_all, self.remove, self.free)
         deck += [(step, [*self.proxies, self.hosted]) for step in anywhere]
         for step, members in self.random.sample(deck * rounds, len(deck) * rounds):
             member = self.random.choice(members)
@@ -299,10 +326,11 @@ def check_download(world, group, version, listed):
     fails = any(proxy.fails for proxy in world.proxies)
     if got.status == 200:
         assert got.body in world.all_builds[version]
+        world.note_served(group, version, got.body)
         assert version not in world.blocks and got.body not in world.blocks
         if listed and version in listed and world.kind.index_has_digests:
             text = digests_text(world.kind, world.admin, group, world.package, version)
-            assert has_digest(text, got.body) or (fails and b"the member '" in text), "another digest"
+            assert has_digest(text, got.body) or (fails and b"the member '" in text), (got, text)
     if fails or world.hides_a_block(group, version) or world.owner_may_have_copy(group, version):
         return False
     if winner:
@@ -315,7 +343,7 @@ def check_download(world, group, version, listed):
         assert got.body not in [member.builds.get(version) for member in members]
     else:
         assert got.status in (403, 404), got
-    return True
+    return bool(winner) or not world.owner_has_lost(group, version)
 
 
 def check_index(world, group, version, listed):

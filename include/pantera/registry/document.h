@@ -392,7 +392,7 @@ struct document {
      * one, so a copy is revalidated only if upstream has just confirmed the signed copy. Or NULL. */
     const char *signs;
     /* For a document that is never merged, such as a tag: only its owner and members with the same bytes
-     * count. The registry writes the owner here, into the request's memory. Or NULL. */
+     * count. The registry writes the owner here, into the request's memory, for owner_record. Or NULL. */
     struct repo_ref *ret_owner;
     const struct digest_values *expected; /* digest that upstream's bytes must have, or NULL */
     const struct reach *reach;            /* set by the registry, for DOCUMENT_FILTERED */
@@ -498,8 +498,10 @@ struct file_want {
      *    cached. */
     bool named_by_index;
     /* A group takes a whole package from the first member whose index has it (file_facts.presence), so a
-     * stored file alone makes no owner. */
+     * stored file alone makes no owner, and none is recorded. */
     bool owned_by_package;
+    /* Of a signature or of metadata: the path of the described file, whose owner is asked first. Or NULL. */
+    const char *accompanies;
     package_owns *owns; /* NULL: the default, see package_owns */
     /* If set, it is called instead of answering, when the bytes are stored in `repo` (the
      * requested repository or a member of it) and the policy allows them. `here_most`: largest

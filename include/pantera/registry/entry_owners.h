@@ -14,9 +14,10 @@ struct claimed_entry {
     /* Of the entry's file, or NULL. In a catalog, the path may begin at any folder above the index. */
     const char *path;
     const struct digest_values *digests;
+    bool is_whole_version; /* Another member's file is a rival even under another path. */
 };
 
-/* False: an earlier member owns the entry, so the result must not list it. `owners` is
+/* False: another member owns the entry, so the result must not list it. `owners` is
  * document_request.owners, and may be NULL. */
 bool entry_claim(struct entry_owners *owners, const struct document_source *source,
                  const struct claimed_entry *entry);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decides which member of a group may supply a version, for indexes, downloads and `explain` alike.
- * Rule:      a version belongs to the first member that lists it or has stored one of its files. Another
+ * Rule:      a version belongs to the first member that lists it or has stored the file. Another
  *            member may supply it only with the same digest. Callers settle this before they ask the policy,
  *            so a cooldown, a block or an outage can hide a version, but cannot change its bytes.
+ *            Once the group has served the version, its owner stays first (recorded_owner.h).
  * Not here:  which names a group asks its upstreams about (src/registry/policy/ownership.c).
  * Threads:   any; this is pure. */
 #ifndef PANTERA_REGISTRY_VERSION_OWNER_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/docker/remote_manifest.c: manifests of proxies and groups. They are documents:
- * immutable by digest, revalidated by tag. A tag belongs to the first member that has it. Any member that
- * allows the owner's digest can supply the manifest.
+ * immutable by digest, revalidated by tag. A tag belongs to the member that first served it. Any member
+ * that allows the owner's digest can supply the manifest.
  *
  *   is there a policy? ──no──→ ANSWER
  *   FACTS   of each member's manifest: digest, date, parts, and which object has the date if it has none
@@ -21,6 +21,7 @@
 #include "pantera/base/text.h"
 #include "pantera/registry/download_recorder.h"
 #include "pantera/registry/pull_gate.h"
+#include "pantera/registry/recorded_owner.h"
 #include "pantera/registry/stage.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/remote_documents.h"
@@ -32,7 +33,6 @@ struct ask { /* the request's memory */
     struct oci_call *call;
     const char *reference; /* the client's, or the digest that was chosen for its tag */
     const char *dates;     /* dates found so far, "sha256:…=1700000000000;…"; 0: unknown */
-    struct repo_ref owner; /* of the tag */
     unsigned looks;
     const char *wanted;      /* the digest that is being read */
     json_t *layers;          /* {digest: whether the layer is harmless} for those that were read */
@@ -56,7 +56,7 @@ static struct document document_of(struct ask *q, const struct document_kind *ki
     struct document d = remote_document(q->call, kind, reference, more);
 
     d.takes_any_copy = d.forever && !q->asks_all;
-    d.ret_owner = d.forever ? NULL : &q->owner;
+    d.ret_owner = d.forever ? NULL : &q->call->tag_owner;
     return d;
 }
 
@@ -155,8 +155,14 @@ static void on_pulled(void *arg)
 
     if (!repo || req->status < 200 || req->status >= 400)
         return;
+    const struct repo *owner = c->tag_owner.id ? repo_ref_get(worker_of(req)->registry, &c->tag_owner) : NULL;
+    if (owner) {
+        const struct served_file tag = { tag_path(&req->arena, c->image, c->reference), c->image,
+                                         c->reference };
+        owner_record(req, &c->repo, owner, &tag);
+    }
     if (!digest)
-        repo = download_sender(req, repo, c->pull.path, &stored);
+        repo = download_sender(req, owner ? owner : repo, c->pull.path, &stored);
     if (stored.kinds) {
         struct oci_digest sha256 = oci_digest_of(&stored, DIGEST_SHA256);
         digest = oci_digest_text(&req->arena, &sha256);
@@ -378,7 +384,7 @@ static void on_tag_resolved(const char *digest, void *ask)
 /* True: the request continues with one of the images that the tag has had at its owner. */
 static bool tag_resolve(struct ask *q)
 {
-    const struct repo *owner = repo_ref_get(worker_of(q->call->req)->registry, &q->owner);
+    const struct repo *owner = repo_ref_get(worker_of(q->call->req)->registry, &q->call->tag_owner);
 
     return owner && !strchr(q->reference, ':') && remote_tag_resolve(q->call, owner, on_tag_resolved, q);
 }

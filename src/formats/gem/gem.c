@@ -162,6 +162,7 @@ static void file_send(struct http_request *req, const struct repo *repo, const c
                               .index = &index,
                               .locate = gem_locate };
 
+    want.accompanies = text_without_suffix(a, want.path, "spec.rz"); /* NAME.gem */
     if (gem_name_valid(name.name))
         registry_file(req, repo, &want, reply_fail);
     else

@@ -141,6 +141,7 @@ void helm_elsewhere_get(struct http_request *req, const struct repo *repo, const
         return;
     }
     want.package = name;
+    want.accompanies = text_without_suffix(a, want.path, ".prov");
     want.version = prov ? NULL : version;
     want.content_type = prov ? "application/pgp-signature" : "application/gzip";
     registry_file(req, repo, &want, reply_fail);

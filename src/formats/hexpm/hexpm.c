@@ -171,6 +171,7 @@ static void file_get(struct http_request *req, const struct repo *repo, const ch
                               .content_type = "application/octet-stream",
                               .index = &index,
                               .locate = file_locate };
+    want.accompanies = text_without_suffix(a, want.path, ".gz");
     registry_file(req, repo, &want, reply_fail);
 }
 

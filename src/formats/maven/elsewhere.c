@@ -61,6 +61,7 @@ static struct file_want file_want_of(struct http_request *req, const struct mave
         .path = p->file,
         .package = maven_coordinates(a, p),
         .version = p->version ? p->version : p->release,
+        .accompanies = text_without_suffix(a, p->file, ".asc"),
         .digest_kinds = MAVEN_DIGESTS,
         .owns = maven_owns,
     };

@@ -80,6 +80,7 @@ static void read_attestations(struct http_request *req, const struct repo *repo,
         .package = path->package,
         .url_path = arena_printf(a, "-/npm/v1/attestations/%s@%s", npm_url_name(a, path->package),
                                  percent_encode(a, path->version, false)),
+        .accompanies = npm_tarball_path(a, path->package, path->version),
         .accept = "application/json",
         .content_type = "application/json",
     };

@@ -42,6 +42,8 @@ static void file_get(struct http_request *req, const struct repo *repo, const ch
                               .index = &index,
                               .locate = package_locate };
 
+    if (slash && text_has_suffix(rest, ".nuspec"))
+        want.accompanies = arena_printf(a, "%s/%s/%s.%s.nupkg", id, want.version, id, want.version);
     if (slash)
         registry_file(req, repo, &want, reply_fail);
     else

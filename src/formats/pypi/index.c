@@ -296,8 +296,10 @@ void pypi_file(struct http_request *req, const struct repo *repo, const char *pr
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", name);
         return;
     }
-    if (of) /* metadata is also served for blocked files */
-        want.version = NULL;
+    if (of) {
+        want.version = NULL; /* metadata is also served for blocked files */
+        want.accompanies = arena_printf(a, "%s/%s/%s", project, version, of);
+    }
     document_of(a, project, NULL, &d);
     want.index = &d;
     if (of &&

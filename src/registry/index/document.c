@@ -23,13 +23,12 @@
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/registry/download_recorder.h"
 #include "pantera/registry/reach.h"
-#include "pantera/registry/version_owner.h"
 #include "pantera/reply.h"
 #include "pantera/reply/explain.h"
 #include "pantera/sign.h"
 #include "pantera/worker/address.h"
 #include "src/registry/index/compose.h"
-#include "src/registry/members.h"
+#include "src/registry/recorded_owner.h"
 
 enum { LEFT_OUT_MOST = 4096 };
 
@@ -40,11 +39,13 @@ struct gather {
     struct arena arena;
     struct document document;
     int64_t repo_id;
-    const char *repo_name, *base;
+    const char *repo_name, *repo_type, *base;
     registry_fail_cb *failed; /* of registry_document */
     document_cb *done;        /* of registry_document_read */
     void *arg;
     struct members members;
+    bool records_owners;
+    struct version_owner recorded; /* for document.ret_owner */
     struct source **sources;
     unsigned count, pending;
     bool may_conceal;
@@ -309,6 +310,8 @@ static void gather_key(struct gather *g)
         key_add(&b, names[i]);
     buf_u8(&b, g->strict);
     buf_u8(&b, g->done != NULL);
+    if (g->records_owners) /* A new record confirms the present answer, but forgetting one changes it. */
+        buf_u64(&b, gen_get(GEN_PURGE, (uint64_t)g->repo_id));
     for (unsigned i = 0; i < g->members.count; i++) /* A member without the index can still own a file. */
         buf_u64(&b, (uint64_t)g->members.list[i].id);
     for (unsigned i = 0; i < g->count; i++) {
@@ -409,8 +412,8 @@ static void gather_make(struct gather *g)
         making->place = g->done ? PLACE_MEMORY : PLACE_ANY;
         making->signer = g->signer;
         g->signer = NULL;
-        making->owners =
-            owners_new(g->worker->reader, &g->arena, &g->members, &g->document, g->sources, g->count);
+        const struct merging_group group = { g->repo_id, g->repo_type, g->members, g->records_owners };
+        making->owners = owners_new(g->worker->reader, &g->arena, &group, &g->document, g->sources, g->count);
         making->partial = lost.length ? arena_strdup(&making->arena, lost.data) : NULL;
         record_wait(g->req, WAIT_SANDBOX);
         gather_key(g); /* again: parts may have changed since they were opened */
@@ -525,7 +528,8 @@ static enum err audit_report_gap(const struct gather *g, enum err e, struct why 
  * has opened its copy; without a copy, nothing is known about it, and it counts as any failed member does. */
 static void rivals_drop(struct gather *g)
 {
-    struct version_owner owner = { 0 };
+    struct version_owner owner = g->recorded;
+    bool is_supplied = false;
     unsigned kept = 0;
 
     for (unsigned i = 0; i < g->count; i++) {
@@ -533,12 +537,17 @@ static void rivals_drop(struct gather *g)
         struct digest_values digests = { .kinds = s->outcome.err == OK ? DIGEST_SHA256 : 0 };
         bool has_document = s->outcome.err == OK || s->outcome.err == ERR_FORBIDDEN;
         memcpy(digests.sha256, s->sha256, sizeof digests.sha256);
-        if (has_document && !owner.is_known)
-            *g->document.ret_owner = s->repo;
-        if (has_document ? version_claim(&owner, i, &digests) : !owner.is_known)
-            g->sources[kept++] = s;
-        else
+        bool is_rival = version_is_owned_before(&owner, s->pub.position);
+        if (has_document ? !version_claim(&owner, s->pub.position, &digests) : is_rival) {
             source_free(s);
+            continue;
+        }
+        if (has_document && !is_supplied) {
+            *g->document.ret_owner = s->repo;
+            g->strict &= !is_rival; /* It stands in for a recorded owner that fails. */
+            is_supplied = true;
+        }
+        g->sources[kept++] = s;
     }
     g->count = kept;
 }
@@ -562,6 +571,13 @@ static void gather_opened(struct gather *g)
         if (g->sources[i]->stale)
             stale_answer_mark(g->req, repo_ref_get(g->worker->registry, &g->sources[i]->repo));
     e = gather_sift(g, &g->left_out, &why);
+    if (e == ERR_NOT_FOUND && g->recorded.is_known) {
+        struct file_identity named = file_identify(&g->arena, g->repo_type, g->document.path);
+        const struct served_file file = { g->document.path, g->document.package,
+                                          named.version ? named.version : "*" };
+        e = owner_lacks_file(&g->arena, g->repo_name, g->members.list[g->recorded.position].name, &file,
+                             &why);
+    }
     if (g->document.kind->is_audit && g->left_out.length && (e == OK || e == ERR_NOT_FOUND))
         e = audit_report_gap(g, e, &why);
     if (e) {
@@ -599,21 +615,11 @@ static bool document_admitted(const struct reach *reach, const struct document *
            reach_has(reach, NULL, d->package);
 }
 
-static bool member_has_copy(struct gather *g, const struct group_member *member)
-{
-    struct warm_entry *entry;
-
-    if (entry_get(g->worker->registry, member->id, g->document.path, &entry) != OK)
-        return false;
-    warm_release(entry);
-    return true;
-}
-
 /* For document.takes_any_copy: the first member with a copy. Otherwise the number of members. */
 static unsigned copy_holder(struct gather *g, const struct members *members)
 {
     for (unsigned i = 0; g->document.takes_any_copy && i < members->count; i++)
-        if (member_has_copy(g, &members->list[i]))
+        if (member_has_file(g->worker->registry, &members->list[i], g->document.path))
             return i;
     return members->count;
 }
@@ -634,6 +640,11 @@ static void gather_open(struct gather *g, const struct repo *repo)
     members_of(r, &g->arena, repo, g->document.package, g->document.owns, &members);
     g->members = members;
     members_explain(g->req, repo, &members, g->document.package);
+    g->records_owners = group_records_owners(repo);
+    if (g->records_owners && g->document.ret_owner) {
+        g->recorded = owner_of_path(r, repo, &members, g->document.path);
+        owner_put_first(g->req, &members, &g->recorded);
+    }
     g->document.is_for_scan = g->req && !download_is_use(g->req);
     g->may_conceal = members_may_conceal(repo);
     g->strict = repository_kind(repo) == REPO_GROUP && !repo->settings->partial_indexes;
@@ -642,7 +653,8 @@ static void gather_open(struct gather *g, const struct repo *repo)
     unsigned holder = copy_holder(g, &members);
     for (unsigned i = 0; i < members.count; i++) {
         const struct repo *member = member_repo(r, &members.list[i]);
-        if (!member || (holder < members.count && i != holder && !member_has_copy(g, &members.list[i])))
+        if (!member || (holder < members.count && i != holder &&
+                        !member_has_file(r, &members.list[i], g->document.path)))
             continue;
         g->pending++;
         g->has_proxy |= members.list[i].proxy;
@@ -714,6 +726,7 @@ static struct gather *gather_new(struct http_request *req, const struct repo *re
     tether_tie(g, req, &g->req);
     g->repo_id = repo->id;
     g->repo_name = arena_strdup(a, repo->name);
+    g->repo_type = arena_strdup(a, repo->type);
     g->base = arena_strdup(a, registry_base(req, repo));
     buf_init(&g->left_out, LEFT_OUT_MOST);
     g->document = document_copy(a, d);

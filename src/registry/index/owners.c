@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeps the owner of each entry while a group's indexes are merged. A proxy also owns the files that it has
- * stored and its upstream no longer lists, so the merge gets the stored files of the earlier proxies too. */
+/* Keeps the owner of each entry while a group's indexes are merged. The indexes alone do not show it, so the
+ * merge also gets the files that a download would give: those with a recorded owner, and those that earlier
+ * proxies have stored. */
 #include "src/registry/index/owners.h"
 
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/meta/artifacts/file_owner.h"
+#include "pantera/meta/repositories/identity.h"
 #include "pantera/registry/offer.h"
 #include "pantera/registry/version_owner.h"
 #include "pantera/reply/explain.h"
@@ -16,52 +19,96 @@ enum { DECIDING_COPIES_MAX = 32 };
 
 struct copy {
     const char *path;
+    const char *recorded_version; /* NULL: the file is only stored */
     struct version_owner owner;
+    bool owner_has_index;
     bool hides_entry;
 };
 
 struct entry_owners {
+    struct merging_group group; /* the sandbox gets only its type */
+    struct member_state {
+        bool has_index;
+        struct offers *offers;
+    } * states;                   /* for each of its members */
+    struct meta_reader *reader;   /* while copies are loaded */
     struct group_member *members; /* up to the last one that has an index; the sandbox gets only their ids */
     unsigned member_count;
-    struct copy *copies; /* in the order of the members */
+    struct copy *copies; /* the recorded ones first, and then in the order of the members */
     unsigned copy_count;
     bool needs_catalog;
-    /* in the sandbox */
     struct arena *arena;
+    /* in the sandbox */
     struct strbuf *held;
     json_t *copy_at, *listed_at; /* path → index in `copies`; unit → index in `listed` */
+    json_t *version_at;          /* recorded version → index in `copies` */
     struct version_owner *listed;
     unsigned listed_count;
 };
 
 /* --- in the server --- */
 
+static void copy_add(struct entry_owners *o, struct copy copy)
+{
+    o->copies = arena_grow(o->arena, o->copies, o->copy_count, sizeof *o->copies);
+    o->copies[o->copy_count++] = copy;
+}
+
+/* A proxy does not own what it denies. For one package, members_of has checked that. */
+static bool member_offers(struct entry_owners *o, unsigned position, const char *path, const char *package)
+{
+    const struct group_member *member = &o->group.members.list[position];
+    const struct artifact_label file = { .path = path, .name = package };
+
+    if (!o->needs_catalog)
+        return true;
+    if (!o->states[position].offers)
+        o->states[position].offers = offers_new(o->arena, member->name);
+    return offers_name(o->states[position].offers, o->reader, member->id, &file);
+}
+
+static void record_add(const struct owned_file *file, void *owners)
+{
+    struct entry_owners *o = owners;
+    unsigned position = members_position(&o->group.members, file->owner.member_id);
+
+    if (position < o->group.members.count && member_offers(o, position, file->path, file->package))
+        copy_add(o, (struct copy){ .path = arena_strdup(o->arena, file->path),
+                                   .recorded_version = arena_strdup(o->arena, file->version),
+                                   .owner = { true, position, file->owner.digests },
+                                   .owner_has_index = o->states[position].has_index });
+}
+
 static void copies_load(struct entry_owners *o, struct meta_reader *r, struct arena *a, const char *package)
 {
+    o->reader = r;
+    o->arena = a;
+    if (o->group.records_owners)
+        file_owners_each(r, o->group.id, package ? package_key(a, o->group.type, package) : NULL, record_add,
+                         o);
     for (unsigned position = 0; position + 1 < o->member_count; position++) {
         if (!o->members[position].proxy)
             continue;
         struct served_entries files = served_files_of(r, a, o->members[position].id, package);
-        struct offers *offers = offers_new(a, o->members[position].name);
         for (unsigned i = 0; i < files.count; i++) {
-            const struct artifact_label file = { .path = files.list[i].path, .name = files.list[i].package };
-            /* A proxy does not own what it denies. For one package, members_of has checked that. */
-            if (!package && !offers_name(offers, r, o->members[position].id, &file))
-                continue;
-            struct copy copy = { .path = files.list[i].path };
-            (void)version_claim(&copy.owner, position, &files.list[i].digests);
-            o->copies = arena_grow(a, o->copies, o->copy_count, sizeof *o->copies);
-            o->copies[o->copy_count++] = copy;
+            const struct served_entry *file = &files.list[i];
+            if (member_offers(o, position, file->path, file->package))
+                copy_add(o, (struct copy){ .path = file->path, .owner = { true, position, file->digests } });
         }
     }
 }
 
-struct entry_owners *owners_new(struct meta_reader *r, struct arena *a, const struct members *members,
+struct entry_owners *owners_new(struct meta_reader *r, struct arena *a, const struct merging_group *group,
                                 const struct document *d, struct source *const *sources, unsigned count)
 {
-    struct entry_owners o = { .members = members->list,
+    struct entry_owners o = { .group = *group,
+                              .members = group->members.list,
                               .member_count = sources[count - 1]->pub.position + 1 };
 
+    o.states = arena_alloc(a, group->members.count * sizeof *o.states);
+    for (unsigned i = 0; i < count; i++)
+        o.states[sources[i]->pub.position].has_index = true;
+    o.needs_catalog = d->kind->catalog && d->kind->recalls && group->records_owners;
     if (d->package && !d->kind->catalog)
         copies_load(&o, r, a, d->package);
     for (unsigned i = 0; d->kind->catalog && d->kind->recalls && i + 1 < o.member_count; i++)
@@ -88,12 +135,28 @@ void owners_end(const struct entry_owners *owners, struct arena *a, struct decid
 
     for (unsigned i = 0; owners && i < owners->copy_count; i++) {
         const struct copy *copy = &owners->copies[i];
-        if (copy->hides_entry && added++ < DECIDING_COPIES_MAX)
+        if (copy->hides_entry && !copy->recorded_version && added++ < DECIDING_COPIES_MAX)
             deciding_files_add(ret, a, owners->members[copy->owner.position].id, copy->path);
     }
 }
 
 /* --- in the sandbox --- */
+
+static struct copy *copy_find(const struct entry_owners *o, const json_t *map, const char *key)
+{
+    const json_t *at = json_object_get(map, key);
+
+    return at ? &o->copies[json_integer_value(at)] : NULL;
+}
+
+/* As in owner_of_release, a version belongs to the first member that owns one of its files. */
+static void version_note(struct entry_owners *o, unsigned index)
+{
+    const struct copy *copy = &o->copies[index], *known = copy_find(o, o->version_at, copy->recorded_version);
+
+    if (!known || copy->owner.position < known->owner.position)
+        json_object_set_new_nocheck(o->version_at, copy->recorded_version, json_integer(index));
+}
 
 void owners_begin(const struct document_request *q, struct strbuf *held)
 {
@@ -104,10 +167,13 @@ void owners_begin(const struct document_request *q, struct strbuf *held)
     o->arena = q->arena;
     o->held = held;
     o->copy_at = json_in(q->arena, json_object());
+    o->version_at = json_in(q->arena, json_object());
     o->listed_at = json_in(q->arena, json_object());
-    for (unsigned i = o->copy_count; i-- > 0;) { /* backwards, so that the first member's copy stays */
+    for (unsigned i = o->copy_count; i-- > 0;) { /* backwards, so that the first copy of a path stays */
         const char *path = o->copies[i].path;
         json_object_set_new_nocheck(o->copy_at, path, json_integer(i));
+        if (o->copies[i].recorded_version && !q->kind->catalog)
+            version_note(o, i);
         for (size_t at = 0; q->kind->catalog && path[at] && path[at] == q->path[at]; at++)
             if (path[at] == '/')
                 json_object_set_new_nocheck(o->copy_at, path + at + 1, json_integer(i));
@@ -129,19 +195,44 @@ static bool claim_against_listed(struct entry_owners *o, unsigned position, cons
     return version_claim(&o->listed[o->listed_count++], position, entry->digests);
 }
 
-/* An entry without a comparable digest stays. Clients that follow it get the owner's copy, and accept it. */
-static bool claim_against_stored(struct entry_owners *o, unsigned position, const struct claimed_entry *entry)
+static struct copy *copy_of_entry(const struct entry_owners *o, const struct claimed_entry *entry)
 {
-    const json_t *at = entry->path && entry->digests ? json_object_get(o->copy_at, entry->path) : NULL;
+    struct copy *copy = entry->path ? copy_find(o, o->copy_at, entry->path) : NULL;
+    bool is_whole_version = entry->is_whole_version || (!entry->unit && !entry->path);
 
-    if (!at)
+    if ((copy && copy->recorded_version) || !is_whole_version || json_object_size(o->version_at) == 0)
+        return copy;
+    struct copy *recorded = copy_find(o, o->version_at, version_key(o->arena, o->group.type, entry->version));
+    return recorded ? recorded : copy;
+}
+
+/* An entry without a comparable digest stays, unless it would displace the owner's entry. Clients that follow
+ * it get the owner's file, and accept it. */
+static bool claim_against_copy(struct copy *copy, const struct document_source *source,
+                               const struct digest_values *digests)
+{
+    bool is_later = source->position > copy->owner.position;
+    bool is_overtaken = source->position < copy->owner.position && source->proxied && copy->recorded_version;
+
+    if (!is_later && !is_overtaken)
         return true;
-    struct copy *copy = &o->copies[json_integer_value(at)];
-    struct version_owner owner = copy->owner;
-    if (!(entry->digests->kinds & owner.digests.kinds) || version_claim(&owner, position, entry->digests))
-        return true;
-    copy->hides_entry = true;
-    return false;
+    if (!digests || !(digests->kinds & copy->owner.digests.kinds))
+        return is_later || !copy->owner_has_index;
+    bool differs = digests_differ(digests, &copy->owner.digests);
+    copy->hides_entry |= differs;
+    return !differs;
+}
+
+static bool may_list(struct entry_owners *o, const struct document_source *source, struct claimed_entry entry)
+{
+    struct copy *copy = copy_of_entry(o, &entry);
+
+    if (copy && !claim_against_copy(copy, source, entry.digests))
+        return false;
+    /* An earlier proxy may have claimed the entry with the owner's digest, which the owner does not list. */
+    if (copy && copy->owner.position == source->position && entry.digests && !entry.digests->kinds)
+        entry.digests = &copy->owner.digests;
+    return claim_against_listed(o, source->position, &entry);
 }
 
 bool entry_claim(struct entry_owners *owners, const struct document_source *source,
@@ -149,8 +240,7 @@ bool entry_claim(struct entry_owners *owners, const struct document_source *sour
 {
     unsigned position = source->position;
 
-    if (!owners ||
-        (claim_against_stored(owners, position, entry) && claim_against_listed(owners, position, entry)))
+    if (!owners || may_list(owners, source, *entry))
         return true;
     if (owners->held->length < HELD_BYTES)
         strbuf_printf(owners->held, "%lld %d %.200s%s%.100s\n", (long long)owners->members[position].id,
@@ -164,6 +254,7 @@ void owners_parcel(struct parcel *p, struct entry_owners **owners)
     if (!parcel_struct(p, owners, sizeof **owners))
         return;
     struct entry_owners *o = *owners;
+    parcel_text(p, &o->group.type);
     parcel_list(p, &o->members, &o->member_count, sizeof *o->members);
     for (unsigned i = 0; i < o->member_count; i++)
         PARCEL_NUMBER(p, o->members[i].id);
@@ -171,6 +262,8 @@ void owners_parcel(struct parcel *p, struct entry_owners **owners)
     for (unsigned i = 0; i < o->copy_count; i++) {
         struct copy *copy = &o->copies[i];
         parcel_text(p, &copy->path);
+        parcel_text_or_null(p, &copy->recorded_version);
+        parcel_bool(p, &copy->owner_has_index);
         parcel_bool(p, &copy->owner.is_known);
         PARCEL_NUMBER(p, copy->owner.position);
         parcel_digests(p, &copy->owner.digests);

@@ -8,9 +8,16 @@
 
 /* --- in the server --- */
 
+struct merging_group {
+    int64_t id;
+    const char *type;
+    struct members members;
+    bool records_owners;
+};
+
 /* On the loop. NULL: no member competes with another for the document's entries. The result borrows
- * `members`, and belongs to the arena. */
-struct entry_owners *owners_new(struct meta_reader *r, struct arena *a, const struct members *members,
+ * the group's strings and members, and belongs to the arena. */
+struct entry_owners *owners_new(struct meta_reader *r, struct arena *a, const struct merging_group *group,
                                 const struct document *d, struct source *const *sources, unsigned count);
 /* On the pool, because a catalog can have too many stored files for a loop. */
 enum err owners_load_catalog(struct entry_owners *owners, const char *data_dir, struct arena *a,

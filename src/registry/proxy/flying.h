@@ -106,7 +106,6 @@ struct relay {
 /* An entry of the list in pending.c. */
 struct pending {
     struct pending *next, **at;
-    int64_t repo_id;
     int64_t size_bytes;
     uint64_t since_us;
 };
@@ -284,9 +283,8 @@ void flight_note_delay(struct flight *f); /* The request has ended. */
 void flight_silence_check(struct flight *f, uint64_t now_ms);
 /* pending.c */
 /* False: `if_room` is set, and too many files or bytes are pending already. */
-bool pending_add(struct pending *p, int64_t repo_id, int64_t size_bytes, bool if_room);
-void pending_remove(struct pending *p);                         /* also if it was never added */
-bool proxy_copies_pending(int64_t repo_id, uint64_t before_us); /* registry_copies_pending for one proxy */
+bool pending_add(struct pending *p, int64_t size_bytes, bool if_room);
+void pending_remove(struct pending *p); /* also if it was never added */
 /* locate.c */
 void flight_locate(struct flight *f);
 void fetch_located(struct flight *f); /* judges the file by f->facts, and fetches it */

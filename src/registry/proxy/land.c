@@ -111,7 +111,7 @@ void flight_release(struct flight *f, const unsigned char sha256[32], bool early
 {
     if (f->view.good) /* no lock: only this thread writes it */
         return;
-    if (f->scratched && !pending_add(&f->pending, f->repo.id, f->scratched, early))
+    if (f->scratched && !pending_add(&f->pending, f->scratched, early))
         return;
     struct good_bytes bytes = { sha256, .has_early_copy = early && early_copy_make(f, sha256) };
     flight_changed(f, change_good, &bytes);

@@ -8,7 +8,6 @@
 #include "src/registry/proxy/flying.h"
 
 #define PENDING_BYTES_MAX MIB(64)
-enum { ANY_PROXY = 0 };
 enum {
     PENDING_MAX = 128,         /* each has a descriptor or a connection to the store */
     WORTH_WAITING_US = 1000000 /* a store that needs longer is failing, and must not stall the API */
@@ -19,16 +18,14 @@ static struct pending *first;
 static unsigned count;
 static int64_t bytes;
 
-bool pending_add(struct pending *p, int64_t repo_id, int64_t size_bytes, bool if_room)
+bool pending_add(struct pending *p, int64_t size_bytes, bool if_room)
 {
     pthread_mutex_lock(&lock);
     bool added = !if_room || (count < PENDING_MAX && bytes + size_bytes <= (int64_t)PENDING_BYTES_MAX);
     if (added) {
-        *p = (struct pending){ .next = first,
-                               .at = &first,
-                               .repo_id = repo_id,
-                               .size_bytes = size_bytes,
-                               .since_us = clock_mono_us() };
+        *p = (struct pending){
+            .next = first, .at = &first, .size_bytes = size_bytes, .since_us = clock_mono_us()
+        };
         if (first)
             first->at = &p->next;
         first = p;
@@ -53,18 +50,13 @@ void pending_remove(struct pending *p)
     pthread_mutex_unlock(&lock);
 }
 
-bool proxy_copies_pending(int64_t repo_id, uint64_t before_us)
+bool registry_copies_pending(uint64_t before_us)
 {
     pthread_mutex_lock(&lock);
     const struct pending *p = first; /* the newest */
-    while (p && (p->since_us > before_us || (repo_id != ANY_PROXY && p->repo_id != repo_id)))
+    while (p && p->since_us > before_us)
         p = p->next;
     bool pending = p && clock_mono_us() - p->since_us < WORTH_WAITING_US;
     pthread_mutex_unlock(&lock);
     return pending;
-}
-
-bool registry_copies_pending(uint64_t before_us)
-{
-    return proxy_copies_pending(ANY_PROXY, before_us);
 }

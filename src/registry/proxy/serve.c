@@ -1,12 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* registry_file: goes through the members in their order. The first one that has the file owns it
- * (pantera/registry/version_owner.h), whether or not it can serve it now.
+/* registry_file: answers a download from a hosted repository, a proxy or a group.
+ *
+ * Members take turns in the group's order, except that a recorded owner comes before the other proxies. The
+ * first one that has the file owns it (pantera/registry/version_owner.h), even if it cannot serve it now.
  *
  *   member ──has stored it──→ send                                       (serve_stored.c)
  *     ├──its upstream has it──→ fetch and send                           (serve_flight.c)
  *     ├──lacks it──→ next member
  *     └──fails, or the policy refuses it──→ next member; if this one
- *                       owns the version, only for the same digest       (serve_owner.c) */
+ *                       owns the version, only for the same digest       (serve_owner.c)
+ *
+ * Start reading at serve_members. A step that has to wait, for example for an index, notes its result in the
+ * member's `struct candidate` and calls serve_members again. The turn then starts over, and skips that step.
+ * After all turns, the members that have let others go first get a last one (enum turn). */
 #include <stdlib.h>
 #include <string.h>
 
@@ -49,6 +55,11 @@ void serve_fail(struct serve *s)
         retry_after_set(s->req, o->until_ms);
     if (!o->err && s->req->reach && s->want.named_by_index)
         o->err = reach_refusal(s->req->reach, s->req, s->want.path, &o->why);
+    if (s->has_record && outcome_kind(o) <= OUTCOME_ABSENT) {
+        const struct served_file file = serve_file(s);
+        o->err = owner_lacks_file(&s->req->arena, s->repo.name, s->members.list[s->owner.position].name,
+                                  &file, &o->why);
+    }
     if (!o->err)
         *o = outcome_not_found(s->want.path);
     s->failed(s->req, o->err, &o->why);
@@ -246,6 +257,8 @@ static bool serve_blocked(struct serve *s, const struct repo *repo)
     struct cooldown_verdict verdict = policy_path_block_verdict(v, s->want.path, version, clock_wall_ms());
     if (verdict.allowed && policy_has_row(v, version))
         verdict = policy_age_verdict(v, version, told_ms > 0 ? told_ms : LONG_AGO_MS, clock_wall_ms());
+    if (policy_has_held_back(v, version) && !s->want.named_by_index && !serve_wants_build(s, repo))
+        s->candidates[s->at].has_version = true;
     if (!verdict.allowed) {
         (void)policy_refuse(&why, v, package, version, &verdict);
         serve_note_refusal(s, &why, verdict.until_ms);
@@ -295,7 +308,19 @@ static bool needs_index_first(const struct serve *s)
 {
     if (s->want.named_by_index)
         return true;
-    return s->want.locate && (s->owner.is_known || (serve_has_rivals(s) && !s->want.index_is_checksum));
+    return s->want.locate &&
+           (version_is_owned_before(&s->owner, s->at) || (serve_has_rivals(s) && !s->want.index_is_checksum));
+}
+
+/* Whether the current member may fetch a file that another one owns. The flight verifies a listed digest.
+ * Without one, only a file that the group has served before is worth fetching for a comparison. */
+static bool may_stand_in(struct serve *s)
+{
+    struct candidate *c = &s->candidates[s->at];
+    const struct digest_values *listed = c->facts ? &c->facts->digests : NULL;
+
+    c->is_unproven = s->has_record && !(listed && (listed->kinds & s->owner.digests.kinds));
+    return c->is_unproven || serve_claim(s, listed);
 }
 
 static void turn_end(struct serve *s)
@@ -324,8 +349,7 @@ static bool serve_upstream(struct serve *s, const struct repo *proxy)
     }
     if (s->want.named_by_index && !serve_identify(s))
         return false;
-    /* The flight verifies the listed digest. */
-    if (version_is_owned_before(&s->owner, s->at) && !serve_claim(s, c->facts ? &c->facts->digests : NULL))
+    if (version_is_owned_before(&s->owner, s->at) && !may_stand_in(s))
         return false;
     if (index_failed(s, proxy) || serve_blocked(s, proxy)) {
         if (!c->asked && s->want.index_is_checksum && serve_has_rivals(s))
@@ -364,6 +388,7 @@ static void member_next(struct serve *s)
     struct candidate *c = &s->candidates[s->at++];
 
     serve_patience_stop(s);
+    s->is_answered = false;
     if (s->pass != PASS_STORED && c->turn == TURN_OPEN)
         c->turn = TURN_OVER;
 }
@@ -372,9 +397,12 @@ static void pass_next(struct serve *s)
 {
     s->pass++;
     s->at = 0;
-    for (struct candidate *c = s->candidates; c < s->candidates + s->members.count; c++)
-        if (c->turn == TURN_AFTER_OTHERS || (c->turn == TURN_IF_UNOWNED && !s->owner.is_known))
+    for (unsigned i = 0; i < s->members.count; i++) {
+        struct candidate *c = &s->candidates[i];
+        bool has_other_owner = s->owner.is_known && s->owner.position != i;
+        if (c->turn == TURN_AFTER_OTHERS || (c->turn == TURN_IF_UNOWNED && !has_other_owner))
             c->turn = TURN_OPEN;
+    }
 }
 
 /* A lock file can name a version that is newer than a stored index. So before a 404, the proxies ask for
@@ -416,6 +444,7 @@ void serve_members(struct serve *s)
 
 static void on_request_end(void *serve)
 {
+    serve_record_owner(serve);
     serve_waiting_end(serve);
     serve_patience_end(serve);
 }
@@ -431,7 +460,6 @@ static struct serve *serve_new(struct http_request *req, const struct repo *repo
     };
     s->repo = repo_ref_of(repo);
     s->begun_ms = clock_wall_ms();
-    s->begun_us = clock_mono_us();
     s->guessed_package = s->want.package;
     s->guessed_version = s->want.version;
     const char *package = want->named_by_index ? NULL : s->want.package;
@@ -441,6 +469,7 @@ static struct serve *serve_new(struct http_request *req, const struct repo *repo
     /* If the format has read the index, no member is asked for it. */
     for (unsigned i = 0; want->facts && i < s->members.count; i++)
         s->candidates[i] = (struct candidate){ .asked = true, .facts = s->want.facts };
+    serve_recall_owner(s, repo);
     s->pass = want->expected.kinds ? PASS_STORED : PASS_IN_ORDER;
     /* A file that the format reads itself (`here`) decides about the answer, so it must be fetched. */
     s->peeks = req->explanation && !want->here;

@@ -4,11 +4,10 @@
 #ifndef REGISTRY_SERVE_H
 #define REGISTRY_SERVE_H
 
-#include "pantera/registry/version_owner.h"
-#include "src/registry/members.h"
 #include "src/registry/policy/identity.h"
 #include "src/registry/proxy/flight.h"
 #include "src/registry/proxy/unverified.h"
+#include "src/registry/recorded_owner.h"
 
 struct chase;
 struct serve;
@@ -34,6 +33,8 @@ struct candidate { /* what the download has learned about one member */
     bool sized;       /* Upstream was asked for the length, and that did not answer the HEAD. */
     bool is_absent;   /* Its answer to this request was "not there". */
     bool has_package; /* by file_facts.presence */
+    bool has_version; /* It has served another file of the version, or has had it in cooldown. */
+    bool is_unproven; /* Its file must be compared with the owner's digests before the first byte is sent. */
     bool asked;       /* its index has given the rest */
     enum err err;     /* NOT_FOUND: no index names the file */
     const char *why;
@@ -66,14 +67,14 @@ struct serve { /* the request's memory */
     enum serve_pass pass;
     unsigned at;
     struct version_owner owner; /* among the members so far */
+    bool has_record; /* The group has served the file before, so `owner` was known from the start. */
+    bool records_owner;
     struct chase *chase;
     struct question *question;
     struct resume_check resume;
     uint64_t index_stamp; /* of the current member's index, from before the question */
     uv_timer_t *patience; /* or NULL */
     int64_t begun_ms;     /* wall clock */
-    uint64_t begun_us;    /* monotonic */
-    unsigned owner_polls; /* while other files of the version are being stored */
     bool has_rechecked;   /* the indexes, before a 404 */
     bool lost_once;       /* a copy without object is fetched again only once */
     bool tried_copy;      /* try_copy has run */
@@ -82,6 +83,7 @@ struct serve { /* the request's memory */
     unsigned fetches;     /* flights that have stored the file for this request */
     struct outcome worst; /* of the members so far; the reply if none has the file */
     /* what was sent */
+    bool is_answered; /* by the current member */
     bool begun, sending, ended;
     bool peeks; /* an explanation, which only asks whether upstream has the file */
     bool sizes; /* The flight only asks for the headers that answer a HEAD. */
@@ -97,6 +99,11 @@ struct serve { /* the request's memory */
 static inline const struct repo *serve_member(const struct serve *s)
 {
     return member_repo(s->worker->registry, &s->members.list[s->at]);
+}
+
+static inline struct served_file serve_file(const struct serve *s)
+{
+    return (struct served_file){ s->want.path, s->want.package, s->want.version };
 }
 
 /* Does want->here answer for a file of that size (-1: not known yet)? */
@@ -133,6 +140,10 @@ bool serve_known_unlisted(const struct serve *s);
 void serve_note_unlisted(const struct serve *s);
 
 /* --- serve_owner.c --- */
+void serve_recall_owner(struct serve *s, const struct repo *repo); /* before the first member's turn */
+void serve_record_owner(struct serve *s);                          /* when the request ends */
+/* Each build of a snapshot has its own owner, so what is known about its version does not count. */
+bool serve_wants_build(const struct serve *s, const struct repo *proxy);
 /* The current member has the file, with these digests (or NULL). Returns whether it may supply it. */
 bool serve_claim(struct serve *s, const struct digest_values *digests);
 /* The current member has given no file. Finds out whether it owns the version anyway, and then calls
@@ -141,7 +152,6 @@ void serve_pass_over(struct serve *s, enum turn turn);
 
 /* --- serve_patience.c --- */
 void serve_patience_begin(struct serve *s, const struct repo *proxy); /* before its upstream is asked */
-void serve_timer_start(struct serve *s, uv_timer_cb over, uint64_t after_ms); /* The timer's data is `s`. */
 void serve_patience_stop(struct serve *s);
 void serve_patience_end(struct serve *s); /* with the request */
 

@@ -1,6 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sends a file from upstream while it is stored: each request reads the growing scratch file at the pace of
- * its client. The last byte of a reply is held back until the digests are verified. */
+/* Sends a file from upstream while it is stored. A flight is the one fetch of that file, and every request for
+ * it follows that flight:
+ *
+ *   serve_join → on_wake, whenever the flight has news
+ *                  ├─ enough bytes are here → serve_begin → serve_pump, at the pace of the client
+ *                  ├─ the file is stored before that → serve_landed (serve_stored.c)
+ *                  └─ it has failed or is blocked → the next member (serve.c)
+ *
+ * The last byte of a reply is held back until the digests are verified. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -97,6 +104,7 @@ static void serve_pump(struct serve *s, const struct flight_view *v)
         http_reply_end(s->req);
     } else if (v->over && !v->good) {
         s->ended = true;
+        s->is_answered = false;
         record_failure(s->req, v->outcome.err, why_text(&v->outcome.why, v->outcome.err));
         http_reply_abort(s->req);
     } else if (end > s->offset) {
@@ -176,7 +184,7 @@ static void serve_begin(struct serve *s, const struct flight_view *v, const stru
     struct http_range range;
     char date[32];
 
-    s->begun = true;
+    s->begun = s->is_answered = true;
     s->ended = !plan_has_body(s, plan);
     s->end = INT64_MAX;
     if (plan->status == 206 || plan->status == 416) /* This sets Content-Range. */
@@ -209,6 +217,13 @@ static void serve_begin(struct serve *s, const struct flight_view *v, const stru
         serve_pump(s, v);
 }
 
+/* Leaves the flight, and starts the member's turn over. */
+static void turn_repeat(struct serve *s)
+{
+    chase_end(s);
+    serve_members(s);
+}
+
 static void serve_failed(struct serve *s, struct flight_view *v)
 {
     const struct repo *proxy = serve_member(s), *asked = repo_ref_get(s->worker->registry, &s->repo);
@@ -219,8 +234,7 @@ static void serve_failed(struct serve *s, struct flight_view *v)
         answer = flight_settle(v, proxy, s->want.path, s->refreshing, &rules);
     }
     if (answer == ANSWER_COPY || answer == ANSWER_STALE_COPY) {
-        chase_end(s);
-        serve_members(s);
+        turn_repeat(s);
         return;
     }
     if (answer == ANSWER_STALE_ABSENCE)
@@ -261,6 +275,8 @@ static bool worth_beginning(const struct flight_view *v, int64_t first)
 /* This begins the reply if the flight has got far enough, and says whether it did. */
 static bool serve_try_begin(struct serve *s, struct flight_view *v)
 {
+    if (s->candidates[s->at].is_unproven)
+        return false;
     if (s->resume.note.key && !s->resume.begins_again) /* Only the stored file can end the doubt. */
         return false;
     if (damaged_download_is_resumed(s->req, s->members.list[s->at].id, s->want.path))
@@ -290,8 +306,7 @@ static void serve_sized(struct serve *s, struct flight_view *v)
     if (serve_try_begin(s, v))
         return;
     s->candidates[s->at].sized = true;
-    chase_end(s);
-    serve_members(s);
+    turn_repeat(s);
 }
 
 /* Upstream has the file, and the policy allows it: a real request would get it now. */
@@ -324,41 +339,51 @@ static enum err arriving_evaluate(const struct serve *s, const struct flight_vie
     return file_judge(s->worker->registry, proxy, &file, why, ret_until_ms, NULL);
 }
 
+/* For a flight that fetches only the headers. */
+static void headers_await(struct serve *s, struct flight_view *v)
+{
+    if (!v->over)
+        return;
+    if (v->outcome.err != OK)
+        serve_failed(s, v);
+    else if (s->sizes)
+        serve_sized(s, v);
+    else
+        serve_found(s);
+}
+
+static void bytes_await(struct serve *s, const struct follower *f, struct flight_view *v)
+{
+    bool has_failed = v->over && v->outcome.err != OK;
+    bool has_unstored_bytes = has_failed && v->good; /* The store has failed, and not upstream. */
+    bool has_copy = (v->over && !has_failed) || (v->has_early_copy && !f->late);
+
+    if ((!v->over || has_unstored_bytes) && serve_try_begin(s, v))
+        return;
+    if (flight_failed_for_other(f, v) || (has_unstored_bytes && f->late))
+        turn_repeat(s);
+    else if (has_copy)
+        serve_landed(s);
+    else if (has_failed)
+        serve_failed(s, v);
+}
+
 static void on_wake(struct follower *f)
 {
     struct serve *s = ((struct chase *)f)->serve;
+    struct outcome refusal = { .err = ERR_FORBIDDEN };
     struct flight_view v;
-    struct why why;
-    int64_t until_ms = 0;
 
     flight_look(f, &v);
     flight_record(s, &v);
-    bool may_stream = !v.over || (v.outcome.err && v.good); /* also good bytes that were not stored */
-    bool failed_for_other = flight_failed_for_other(f, &v);
-    if (s->begun) {
+    if (s->begun)
         serve_pump(s, &v);
-    } else if (arriving_evaluate(s, &v, &why, &until_ms) != OK) {
-        serve_next(s, (struct outcome){ .err = ERR_FORBIDDEN, .why = why, .until_ms = until_ms });
-    } else if ((s->peeks || s->sizes) && !failed_for_other) {
-        if (v.over && v.outcome.err)
-            serve_failed(s, &v);
-        else if (v.over && s->sizes)
-            serve_sized(s, &v);
-        else if (v.over)
-            serve_found(s);
-    } else if (may_stream && serve_try_begin(s, &v)) {
-        return;
-    } else if (failed_for_other || (may_stream && v.over && v.outcome.err && f->late)) {
-        chase_end(s); /* The file was not stored, so this request needs its own flight. */
-        serve_members(s);
-    } else if (v.has_early_copy && !f->late) {
-        serve_landed(s);
-    } else if (v.over) {
-        if (v.outcome.err)
-            serve_failed(s, &v);
-        else
-            serve_landed(s);
-    }
+    else if (arriving_evaluate(s, &v, &refusal.why, &refusal.until_ms) != OK)
+        serve_next(s, refusal);
+    else if ((s->peeks || s->sizes) && !flight_failed_for_other(f, &v))
+        headers_await(s, &v);
+    else
+        bytes_await(s, f, &v);
 }
 
 static bool needs_only_size(const struct serve *s, const struct repo *repo)

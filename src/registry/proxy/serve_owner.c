@@ -1,33 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds out whether a proxy that has given no file owns the version anyway. Its upstream may be down, so only
- * what is stored counts. The first row that applies decides:
- *
- *   upstream offered the file, and the policy refused it    owner (serve_next has claimed it)
- *   its index lists the file with a digest                  owner
- *   its index lacks the file                                no owner
- *   upstream's last real answer was "not there"             no owner; a jar may be in a later repository
- *   its index lists the file                                owner
- *   it has stored a file of the version                     owner
- *   its cooldown has held the version back                  owner
- *   its list of versions has the version                    owner
- *   nothing is known                                        no owner
- *
- * A group offers the newest snapshot build of any member. Each build therefore has its own owner, and what
- * is known about the snapshot as a whole does not count. */
-#include <string.h>
-
-#include "pantera/base/clock.h"
-#include "pantera/base/text.h"
+/* Decides who owns the file of a download. If the group has served it before, the record says so. Otherwise
+ * it is the first member that has it, and a proxy that cannot answer has what its stored index lists. */
 #include "pantera/http/record.h"
-#include "pantera/meta/artifacts/package.h"
-#include "pantera/meta/artifacts/upstream.h"
 #include "pantera/reply/explain.h"
-#include "src/registry/policy/policy_view.h"
-#include "src/registry/proxy/flying.h"
 #include "src/registry/proxy/path_record.h"
 #include "src/registry/proxy/serve.h"
-
-enum { PENDING_POLL_MS = 5, PENDING_POLLS_MAX = 1000 };
 
 bool serve_claim(struct serve *s, const struct digest_values *digests)
 {
@@ -35,9 +12,57 @@ bool serve_claim(struct serve *s, const struct digest_values *digests)
     if (s->want.expected.kinds || version_claim(&s->owner, s->at, digests))
         return true;
     explain(s->req, "ownership", s->members.list[s->at].name, EXPLAIN_SKIPPED,
-            "an earlier member owns this version, and this one has no file with the same digest");
+            "another member owns this version, and this one has no file with the same digest");
     return false;
 }
+
+/* --- files that the group has served --- */
+
+static bool is_stored_before(const struct serve *s, unsigned position)
+{
+    for (unsigned i = 0; i < position; i++)
+        if (member_has_file(s->worker->registry, &s->members.list[i], s->want.path))
+            return true;
+    return false;
+}
+
+void serve_recall_owner(struct serve *s, const struct repo *repo)
+{
+    struct registry *r = s->worker->registry;
+    const struct file_want *want = &s->want;
+    const struct served_file file = serve_file(s);
+
+    if (!group_records_owners(repo) || want->expected.kinds || want->owned_by_package)
+        return;
+    s->records_owner = !want->accompanies && !want->hidden && want->change != FILE_EXPIRES;
+    struct version_owner owner =
+        owner_of_path(r, repo, &s->members, want->accompanies ? want->accompanies : want->path);
+    s->has_record = owner.is_known && !want->accompanies;
+    /* Where no index lists each file, a jar follows its POM. But the group may have served an earlier
+     * member's copy before it kept records. */
+    if (!owner.is_known && want->index_optional && want->package && want->version) {
+        owner = owner_of_release(r, &s->req->arena, repo, &s->members, &file);
+        owner.is_known = owner.is_known && !is_stored_before(s, owner.position);
+    }
+    owner_put_first(s->req, &s->members, &owner);
+    if (s->has_record)
+        s->owner = owner;
+    else if (owner.is_known)
+        s->candidates[owner.position].has_version = true;
+}
+
+/* A member that only stands in with the same digest may have other bytes for the version's next file. */
+void serve_record_owner(struct serve *s)
+{
+    const struct http_request *req = s->req;
+    const struct served_file file = serve_file(s);
+    bool has_succeeded = s->is_answered && req->status >= 200 && req->status < 400;
+
+    if (s->records_owner && has_succeeded && !version_is_owned_before(&s->owner, s->at))
+        owner_record(s->req, &s->repo, serve_member(s), &file);
+}
+
+/* --- a proxy that has given no file --- */
 
 static void owner_settle(struct serve *s, bool is_owner, const struct digest_values *digests)
 {
@@ -48,8 +73,6 @@ static void owner_settle(struct serve *s, bool is_owner, const struct digest_val
                 "owns this version, so another member can supply it only with the same digest");
     serve_members(s);
 }
-
-/* --- the evidence --- */
 
 static enum absence_status absence_of(const struct serve *s, const struct repo *proxy)
 {
@@ -63,38 +86,6 @@ static bool upstream_lacks_file(const struct serve *s, const struct repo *proxy)
     enum absence_status absence = absence_of(s, proxy);
 
     return absence != ABSENCE_NONE && absence != ABSENCE_UNLISTED;
-}
-
-struct version_search {
-    const struct file_want *want;
-    const char *build_prefix; /* of the paths of the wanted build; NULL if the version has no builds */
-    bool is_found;
-    struct digest_values digests; /* of the wanted file, if it was evicted */
-};
-
-static bool is_same_release(const struct version_search *search, const struct package_file_facts *file)
-{
-    if (search->build_prefix)
-        return strncmp(file->path, search->build_prefix, strlen(search->build_prefix)) == 0;
-    return strcmp(file->version, search->want->version) == 0;
-}
-
-static void version_file_note(const struct package_file_facts *file, void *arg)
-{
-    struct version_search *search = arg;
-
-    search->is_found |= is_same_release(search, file);
-    if (strcmp(file->path, search->want->path) == 0)
-        search->digests = file->digests;
-}
-
-static bool was_in_cooldown(const struct serve *s, const struct repo *proxy)
-{
-    struct policy_view *policy = policy_view_get(s->worker->registry, proxy, s->want.package);
-    bool was_held_back = policy_has_held_back(policy, s->want.version);
-
-    policy_view_release(policy);
-    return was_held_back;
 }
 
 static void stored_index_read(struct serve *s, const struct repo *proxy, const struct document *index,
@@ -118,55 +109,20 @@ static void on_version_list_read(enum err e, const struct why *why, const struct
         owner_settle(s, e == OK, NULL);
 }
 
-/* The client may have got the POM before its row is stored, from this node or from another. */
-static bool evidence_is_pending(const struct serve *s, const struct repo *proxy)
+bool serve_wants_build(const struct serve *s, const struct repo *proxy)
 {
-    const char *path = s->want.path, *claimed = "";
-    struct arena a;
-
-    arena_init(&a);
-    const char *folder = arena_strndup(&a, path, (size_t)(path_file_name(path) - path));
-    do /* The file itself and its checksums have just failed. */
-        claimed = fetch_claim_next(s->worker->reader, &a, proxy->id, folder, claimed, clock_wall_ms());
-    while (claimed && strncmp(claimed, path, strlen(path)) == 0);
-    bool is_claimed = claimed != NULL;
-    arena_release(&a);
-    return is_claimed || proxy_copies_pending(proxy->id, s->begun_us);
+    return file_identify(&s->req->arena, proxy->type, s->want.path).build != NULL;
 }
 
-static void settle_by_version(struct serve *s);
-
-static void on_pending_polled(uv_timer_t *timer)
-{
-    settle_by_version(timer->data);
-}
-
-/* Other files prove nothing if the version is only a guess, or if the index has lacked this file. */
 static void settle_by_version(struct serve *s)
 {
     const struct repo *proxy = serve_member(s);
-    const struct file_want *want = &s->want;
-    struct version_search search = { .want = want };
+    bool may_have_file = proxy && absence_of(s, proxy) == ABSENCE_NONE;
 
-    if (!proxy || !want->package || !want->version || want->named_by_index ||
-        absence_of(s, proxy) != ABSENCE_NONE) {
-        owner_settle(s, false, NULL);
-        return;
-    }
-    if (s->owner_polls++ < PENDING_POLLS_MAX && evidence_is_pending(s, proxy)) {
-        serve_timer_start(s, on_pending_polled, PENDING_POLL_MS);
-        return;
-    }
-    const struct file_identity file = file_identify(&s->req->arena, proxy->type, want->path);
-    search.build_prefix = file.build ? file.release_prefix : NULL;
-    package_file_facts(s->worker->reader, proxy->id, want->package, want->package, version_file_note,
-                       &search);
-    if (search.is_found || search.build_prefix)
-        owner_settle(s, search.is_found, &search.digests);
-    else if (was_in_cooldown(s, proxy))
+    if (may_have_file && s->candidates[s->at].has_version)
         owner_settle(s, true, NULL);
-    else if (want->version_list)
-        stored_index_read(s, proxy, want->version_list, on_version_list_read);
+    else if (may_have_file && s->want.version_list && !serve_wants_build(s, proxy))
+        stored_index_read(s, proxy, s->want.version_list, on_version_list_read);
     else
         owner_settle(s, false, NULL);
 }

@@ -12,14 +12,10 @@ enum { LOOK_UP_MS = 250 }; /* for reading a stored index, whose digest a later m
 /* Whether a member that has yet to take its turn has stored the file. */
 static bool has_substitute(const struct serve *s)
 {
-    for (unsigned i = 0; i < s->members.count; i++) {
-        struct warm_entry *entry;
+    for (unsigned i = 0; i < s->members.count; i++)
         if (i != s->at && s->candidates[i].turn != TURN_OVER &&
-            entry_get(s->worker->registry, s->members.list[i].id, s->want.path, &entry) == OK) {
-            warm_release(entry);
+            member_has_file(s->worker->registry, &s->members.list[i], s->want.path))
             return true;
-        }
-    }
     return false;
 }
 
@@ -36,22 +32,17 @@ static void on_patience_over(uv_timer_t *timer)
     serve_pass_over(s, TURN_AFTER_OTHERS);
 }
 
-void serve_timer_start(struct serve *s, uv_timer_cb over, uint64_t after_ms)
-{
-    if (!s->patience) {
-        s->patience = calloc(1, sizeof *s->patience);
-        check(s->patience && uv_timer_init(&s->worker->loop.uv, s->patience) == 0);
-        s->patience->data = s;
-    }
-    check(uv_timer_start(s->patience, over, after_ms, 0) == 0);
-}
-
 void serve_patience_begin(struct serve *s, const struct repo *proxy)
 {
     const struct repo_rules *rules = &repo_entry_of(proxy)->rules;
     bool is_silent = rules->remote_count && remote_is_silent(proxy->id, rules->remotes[0].url);
 
-    serve_timer_start(s, on_patience_over, is_silent ? LOOK_UP_MS : SILENCE_MS);
+    if (!s->patience) {
+        s->patience = calloc(1, sizeof *s->patience);
+        check(s->patience && uv_timer_init(&s->worker->loop.uv, s->patience) == 0);
+        s->patience->data = s;
+    }
+    check(uv_timer_start(s->patience, on_patience_over, is_silent ? LOOK_UP_MS : SILENCE_MS, 0) == 0);
 }
 
 static void on_patience_closed(uv_handle_t *timer)

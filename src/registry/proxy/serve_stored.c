@@ -308,6 +308,7 @@ static bool stored_send(struct serve *s, const struct repo *member, int64_t size
         return true;
     }
     member_record(s->req, member);
+    s->is_answered = true;
     struct visit *saving = proxy && !fetched ? saving_begin(s->req, member) : NULL;
     if (wants_here(&s->want, size))
         sent = s->want.here(s->req, member);

@@ -7,6 +7,7 @@
 
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/meta/artifacts/file_owner.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
@@ -181,6 +182,7 @@ static enum err row_put(struct txn *t, const json_t *args, struct why *why)
     if (json_object_get(args, "lifetime_ms")) /* Older schemas lack the column. */
         (void)sql_do(t, "UPDATE upstream SET lifetime_ms = nullif(?, -1) WHERE repo_id = ? AND path = ?",
                      "iis", arg_int(args, "lifetime_ms", -1), arg_int(args, "repo_id", 0), path);
+    file_owners_note_copy(t, arg_int(args, "repo_id", 0), path);
     served_entry_put(t, arg_int(args, "repo_id", 0), path, json_object_get(args, "served"));
     if (arg_text(args, "digest_folder"))
         copy_name_by_digest(t, arg_int(args, "repo_id", 0), path, arg_text(args, "digest_folder"));

@@ -141,3 +141,12 @@ enum name_rule group_name_rule(const struct group *g, const char *key)
             return NAME_OPEN;
     return NAME_OURS_IF_HOSTED;
 }
+
+unsigned group_proxy_count(const struct group *g)
+{
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < g->member_count; i++)
+        count += g->members[i].proxy;
+    return count;
+}

@@ -15,6 +15,7 @@
 #include "pantera/meta/search/summary.h"
 #include "pantera/meta/secret.h"
 #include "pantera/meta/contents/queue.h"
+#include "pantera/meta/artifacts/file_owner.h"
 #include "storage/meta/artifacts/arrival.h"
 #include "storage/meta/artifacts/deletion.h"
 #include "storage/meta/artifacts/import_label.h"
@@ -476,7 +477,7 @@ static void repository_sweep(struct txn *t, int64_t repo_id, int64_t *swept)
         upstream_forget(t, repo_id) || retired_forget(t, repo_id) || deleted_forget(t, repo_id) ||
         import_labels_forget(t, repo_id) || incomplete_releases_forget(t, repo_id) ||
         pins_forget(t, repo_id) || tag_history_forget(t, repo_id) || summaries_forget(t, repo_id) ||
-        package_usage_forget(t, repo_id))
+        package_usage_forget(t, repo_id) || file_owners_forget(t, repo_id))
         return;
     stats_drop(t, repo_id);
     alias_hide_all(t, repo_id);

@@ -37,6 +37,7 @@ struct group group_resolve(struct meta_reader *r, struct arena *a, const char *t
 /* The same within an operation. */
 struct txn;
 struct group group_resolve_in(struct txn *t, const char *type, const json_t *config);
+unsigned group_proxy_count(const struct group *g);
 
 /* Whether a package is ours, so that the group's proxies must not answer for it. */
 enum name_rule {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds the member and the commit that answer a request. Each step reads one document, mostly from a cache.
  *
- *   member     A group takes the first member that has the model, whatever the revision is.
+ *   member     A group takes all revisions of a model from one member: the owner of its branch `main`.
  *   revision   The revision becomes a commit, which the policy judges. A model that upstream has renamed
  *              begins again under its present name, so that an old name escapes no rule.
  *   fall back  If the head of `main` is refused, the newest allowed commit becomes the revision.
@@ -11,6 +11,7 @@
 #include "pantera/base/json.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/registry/usage.h"
+#include "pantera/registry/recorded_owner.h"
 #include "pantera/reply/explain.h"
 #include "src/formats/huggingface/read/read.h"
 #include "src/formats/huggingface/read/snapshot.h"
@@ -30,6 +31,7 @@ struct lookup { /* It lives in the request's memory. */
     struct why refusal; /* It is empty until the policy has refused a commit. */
     int64_t refused_until_ms;
     unsigned fallbacks;
+    struct repo_ref owner; /* of the model, in a group */
 };
 
 enum { FALLBACKS_MAX = 10 }; /* Each costs three requests of the hub's quota. */
@@ -131,6 +133,9 @@ static void on_snapshot(struct lookup *l, const char *data, size_t size)
         hub_warn(call->req, call->at.model.package,
                  arena_printf(call->arena, "Serving the older commit %s for '" HUB_MAIN "', because %s",
                               l->found.commit, l->refusal.text));
+    const struct served_file branch = { revision_document(l, HUB_MAIN).path, call->at.model.package,
+                                        HUB_MAIN };
+    owner_record(call->req, &call->asked, l->found.member, &branch);
     l->found.snapshot = data;
     l->found.snapshot_size = size;
     l->then(&l->found);
@@ -254,25 +259,17 @@ static void on_revision(struct lookup *l, const char *data, size_t size)
 
 static void on_member(struct lookup *l, const char *data, size_t size)
 {
-    struct hub_call *call = l->call;
-    const char *name = json_get_text(json_in(call->arena, json_read(data, size, 0, NULL)), "member");
-    const struct repo **member =
-        registry_members(worker_of(call->req)->registry, call->arena, l->found.member, REPO_GROUP);
-
-    while (*member && strcmp((*member)->name, name) != 0)
-        member++;
-    if (!*member) {
-        reply_fail_text(call->req, ERR_UNAVAILABLE, "the group changed during the request; try again");
-        return;
-    }
-    call->member = repo_ref_of(*member);
+    l->call->member = l->owner;
     lookup_read(l, revision_document(l, l->revision), on_revision);
 }
 
 static void lookup_begin(struct lookup *l, const struct repo *repo)
 {
+    struct document branch = revision_document(l, HUB_MAIN);
+
+    branch.ret_owner = &l->owner;
     if (repository_kind(repo) == REPO_GROUP)
-        lookup_read(l, revision_document(l, HUB_MAIN), on_member);
+        lookup_read(l, branch, on_member);
     else
         lookup_read(l, revision_document(l, l->revision), on_revision);
 }

@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads and writes the owners that a group has recorded. */
+#include "src/registry/recorded_owner.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/base/gen.h"
+#include "pantera/base/shared_cache.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/file_owner.h"
+#include "pantera/meta/repositories/identity.h"
+#include "pantera/reply/explain.h"
+
+enum {
+    RETRY_MS = 5000,
+    WRITES_MAX = 4096, /* that wait on this node; the rest of its queue belongs to writes with a client */
+};
+
+static _Atomic unsigned write_count;
+
+bool group_records_owners(const struct repo *repo)
+{
+    return group_proxy_count(registry_group(repo)) > 1;
+}
+
+/* --- reading --- */
+
+struct cached_owner {
+    uint64_t stamp;
+    uint64_t retry_at_ms; /* Until then, a write of the row may be under way. */
+    struct file_owner row;
+};
+
+static struct cached_owner owner_load(struct registry *r, int64_t group_id, const char *path)
+{
+    struct cache_key key = cache_key_of_text(group_id, path);
+    uint64_t stamp = gen_get(GEN_CLAIM, gen_artifact_hash(group_id, path));
+    struct cached_owner owner;
+
+    if (shared_cache_get(CACHE_FILE_OWNERS, key, &owner, sizeof owner) && owner.stamp == stamp)
+        return owner;
+    owner = (struct cached_owner){ .stamp = stamp, .row = file_owner_get(r->worker->reader, group_id, path) };
+    shared_cache_put(CACHE_FILE_OWNERS, key, &owner, sizeof owner);
+    return owner;
+}
+
+struct version_owner owner_of_path(struct registry *r, const struct repo *group,
+                                   const struct members *members, const char *path)
+{
+    struct file_owner row = owner_load(r, group->id, path).row;
+    unsigned position = members_position(members, row.member_id);
+
+    return (struct version_owner){ position < members->count, position, row.digests };
+}
+
+struct version_owner owner_of_release(struct registry *r, struct arena *a, const struct repo *group,
+                                      const struct members *members, const struct served_file *file)
+{
+    struct file_identity identity = file_identify(a, group->type, file->path);
+    const struct owned_release release = { .package = package_key(a, group->type, file->package),
+                                           .version = version_key(a, group->type, file->version),
+                                           .path_prefix = identity.build ? identity.release_prefix : "" };
+
+    for (unsigned i = 0; i < members->count; i++)
+        if (members->list[i].proxy &&
+            member_owns_release(r->worker->reader, group->id, members->list[i].id, &release))
+            return (struct version_owner){ .is_known = true, .position = i };
+    return (struct version_owner){ 0 };
+}
+
+const struct repo *owner_of_version(struct registry *r, struct arena *a, const struct repo *repo,
+                                    const char *package, const char *version)
+{
+    const struct served_file any_file = { "", package, version };
+    struct members members;
+
+    if (!group_records_owners(repo))
+        return NULL;
+    members_of(r, a, repo, package, NULL, &members);
+    struct version_owner owner = owner_of_release(r, a, repo, &members, &any_file);
+    return owner.is_known ? member_repo(r, &members.list[owner.position]) : NULL;
+}
+
+void owner_put_first(struct http_request *req, struct members *members, struct version_owner *owner)
+{
+    struct group_member *list = members->list;
+
+    if (!owner->is_known)
+        return;
+    explain(req, "ownership", list[owner->position].name, EXPLAIN_PASSED,
+            "owns this version, because the group has already served it from this member");
+    for (unsigned i = owner->position; i-- > 0;) {
+        struct group_member earlier = list[i];
+        if (!earlier.proxy)
+            continue;
+        memmove(&list[i], &list[i + 1], (owner->position - i) * sizeof *list);
+        list[owner->position--] = earlier;
+    }
+}
+
+enum err owner_lacks_file(struct arena *a, const char *group, const char *owner,
+                          const struct served_file *file, struct why *why)
+{
+    const char *command = arena_printf(a, "file free %s %s", group, shell_quote(a, file->path));
+
+    if (file->package && file->version)
+        command = arena_printf(a, "package free %s %s %s", group, shell_quote(a, file->package),
+                               shell_quote(a, file->version));
+    return fail(why, ERR_NOT_FOUND,
+                "not found in '%s', which supplied this version before. To allow another member's build, ask "
+                "an administrator to run: pantera %s",
+                owner, command);
+}
+
+/* --- writing --- */
+
+static void on_recorded(struct proposal *p)
+{
+    write_count--;
+    proposal_discard(p);
+}
+
+static void record_propose(struct worker *w, json_t *args)
+{
+    struct proposal *p = malloc(sizeof *p);
+
+    check(p != NULL);
+    *p = (struct proposal){ .op = "owner.record", .args = args, .home = &w->loop, .on_done = on_recorded };
+    write_count++;
+    cluster_propose(w->cluster, p);
+}
+
+/* False if the proxy has left the group, or now denies the package. */
+static bool group_asks(struct registry *r, struct arena *a, const struct repo *group, int64_t member_id,
+                       const char *package)
+{
+    struct members members;
+
+    members_of(r, a, group, NULL, NULL, &members);
+    unsigned position = members_position(&members, member_id);
+    const struct repo *proxy = position < members.count ? member_repo(r, &members.list[position]) : NULL;
+    return proxy && registry_asks_upstream(r, a, proxy, package, NULL);
+}
+
+void owner_record(struct http_request *req, const struct repo_ref *repo, const struct repo *member,
+                  const struct served_file *file)
+{
+    struct worker *w = worker_of(req);
+    struct arena *a = &req->arena;
+    const struct repo *group = repo_ref_get(w->registry, repo);
+
+    if (!group || !group_records_owners(group) || !member || repository_kind(member) != REPO_PROXY ||
+        req->explanation)
+        return;
+    struct cached_owner known = owner_load(w->registry, group->id, file->path);
+    if (known.row.member_id == member->id ||
+        group_asks(w->registry, a, group, known.row.member_id, file->package))
+        return;
+    if (clock_mono_ms() < known.retry_at_ms || write_count >= WRITES_MAX || w->registry->closing ||
+        !meta_op_available(w->reader, "owner.record"))
+        return;
+    known.retry_at_ms = clock_mono_ms() + RETRY_MS;
+    shared_cache_put(CACHE_FILE_OWNERS, cache_key_of_text(group->id, file->path), &known, sizeof known);
+
+    const char *package = file->package ? package_key(a, group->type, file->package) : "";
+    const char *version = file->version ? version_key(a, group->type, file->version) : "";
+    json_t *args = json_pack("{s:I, s:s, s:I, s:s, s:s, s:I}", "repo_id", (json_int_t)group->id, "path",
+                             file->path, "member_id", (json_int_t)member->id, "package", package, "version",
+                             version, "replaces", (json_int_t)known.row.member_id);
+    if (args)
+        record_propose(w, args);
+}

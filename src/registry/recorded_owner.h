@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The registry's side of pantera/registry/recorded_owner.h. */
+#ifndef REGISTRY_RECORDED_OWNER_H
+#define REGISTRY_RECORDED_OWNER_H
+
+#include "pantera/registry/recorded_owner.h"
+#include "pantera/registry/version_owner.h"
+#include "src/registry/members.h"
+
+bool group_records_owners(const struct repo *repo);
+
+/* These return the recorded owner with its position among `members`. It is unknown if there is none. */
+struct version_owner owner_of_path(struct registry *r, const struct repo *group,
+                                   const struct members *members, const char *path);
+/* By the other files of the same version, or of the same build. The result has no digests. */
+struct version_owner owner_of_release(struct registry *r, struct arena *a, const struct repo *group,
+                                      const struct members *members, const struct served_file *file);
+
+/* Moves the earlier proxies behind a known owner, and updates its position. */
+void owner_put_first(struct http_request *req, struct members *members, struct version_owner *owner);
+
+/* The error for a file that its recorded owner no longer has. Returns NOT_FOUND. */
+enum err owner_lacks_file(struct arena *a, const char *group, const char *owner,
+                          const struct served_file *file, struct why *why);
+
+#endif
