@@ -3,6 +3,7 @@
  * lacks it. It depends on nothing but these bytes, so its `compose` must not ask the policy. */
 #include "src/registry/index/derived.h"
 
+#include "pantera/base/gen.h"
 #include "pantera/base/digest.h"
 #include "src/registry/index/compose.h"
 
@@ -27,6 +28,8 @@ static void derived_key(struct derived *x)
     buf_init(&b, MIB(1));
     (void)buf_puts(&b, names);
     (void)buf_add(&b, s->sha256, sizeof s->sha256);
+    if (s->document->kind->parts) /* A purge removes them. */
+        buf_u64(&b, gen_get(GEN_PURGE, (uint64_t)s->repo.id));
     sha256(b.data, b.length, x->key);
     buf_free(&b);
 }

@@ -324,7 +324,8 @@ static void gather_key(struct gather *g)
         (void)buf_add(&b, s->sha256, 32);
         if (s->policy)
             (void)buf_add(&b, s->policy->content, sizeof s->policy->content);
-        if (d->kind->parts || s->policy) /* A purge removes parts, and the dates of stored files. */
+        /* A purge removes parts, and the dates of stored files. */
+        if (d->kind->parts || (d->kind->prepared && d->kind->prepared->parts) || s->policy)
             buf_u64(&b, gen_get(GEN_PURGE, (uint64_t)s->repo.id));
     }
     for (const char *const *pattern = d->reach ? d->reach->patterns : NULL; pattern && *pattern; pattern++) {
