@@ -192,6 +192,7 @@ void advise_repository(struct http_request *req, const json_t *repo)
                    req->params[0]);
     advisory_rule_advise(req, repo);
     patterns_advise(req, repo, "deny_upstream", PATTERN_OF_GROUP);
+    patterns_advise(req, repo, "only_upstream", PATTERN_OF_GROUP);
     patterns_advise(req, repo, "allow_upstream", PATTERN_OF_GROUP);
     patterns_advise(req, repo, "write_policy_except", PATTERN_OF_WRITE_POLICY);
     json_array_foreach (json_object_get(repo, "retention"), i, rule) {

@@ -34,8 +34,7 @@ bool member_has_file(struct registry *r, const struct group_member *m, const cha
     return true;
 }
 
-static bool member_denies(struct registry *r, struct arena *a, const struct group_member *m,
-                          const char *package)
+bool member_denies(struct registry *r, struct arena *a, const struct group_member *m, const char *package)
 {
     const struct repo *proxy = m->proxy && package ? member_repo(r, m) : NULL;
 
@@ -48,7 +47,8 @@ void members_of(struct registry *r, struct arena *a, const struct repo *repo, co
     const struct group *group = &repo_entry_of(repo)->rules.group;
 
     *ret = (struct members){ .list = arena_alloc(a, (group->member_count + 1) * sizeof *ret->list),
-                             .ours = !registry_asks_upstream(r, a, repo, package, owns) };
+                             .ours = repository_kind(repo) == REPO_GROUP &&
+                                     !registry_asks_upstream(r, a, repo, package, owns) };
     for (unsigned i = 0; i < group->member_count; i++) {
         const struct group_member *m = &group->members[i];
         if ((m->is_third_party && ret->ours) || member_denies(r, a, m, package))
@@ -73,6 +73,37 @@ bool members_may_conceal(const struct repo *repo)
     return rules->kind == REPO_GROUP || type_conceals_names(repo->type);
 }
 
+static bool is_beyond_limit(struct arena *a, const struct repo *proxy, const char *package)
+{
+    const struct group *names = registry_group(proxy);
+
+    return names->only.count > 0 && !proxy_limit_includes(names, package_key(a, proxy->type, package));
+}
+
+bool member_is_responsible(struct arena *a, const struct repo *proxy, const char *package)
+{
+    return proxy && package && registry_group(proxy)->only.count > 0 && !is_beyond_limit(a, proxy, package);
+}
+
+void members_note_unapproved(struct registry *r, struct arena *a, const struct repo *repo,
+                             const char *package, struct why *why)
+{
+    if (!repo || !package || why_cause(why))
+        return;
+    const struct group *group = registry_group(repo);
+    for (unsigned i = group->member_count; i-- > 0;) { /* backwards, because public registries come last */
+        const struct repo *proxy = group->members[i].proxy ? member_repo(r, &group->members[i]) : NULL;
+        if (proxy && is_beyond_limit(a, proxy, package)) {
+            fail_because(
+                why, ERR_NOT_FOUND, CAUSE_NOT_APPROVED,
+                "'%.100s' not found. The proxy '%s' serves only approved names; an administrator can "
+                "add this one to its only_upstream",
+                package, proxy->name);
+            return;
+        }
+    }
+}
+
 void members_explain(struct http_request *req, const struct repo *repo, const struct members *m,
                      const char *package)
 {
@@ -80,10 +111,18 @@ void members_explain(struct http_request *req, const struct repo *repo, const st
 
     if (!req->explanation)
         return;
-    for (unsigned i = 0; i < group->member_count; i++)
-        if (member_denies(worker_of(req)->registry, &req->arena, &group->members[i], package))
-            explain(req, "ownership", group->members[i].name, EXPLAIN_SKIPPED,
+    struct registry *r = worker_of(req)->registry;
+    for (unsigned i = 0; i < group->member_count; i++) {
+        const struct group_member *member = &group->members[i];
+        if (!member_denies(r, &req->arena, member, package))
+            continue;
+        if (is_beyond_limit(&req->arena, member_repo(r, member), package))
+            explain(req, "ownership", member->name, EXPLAIN_SKIPPED,
+                    "the name '%.100s' is not in this proxy's only_upstream", package);
+        else
+            explain(req, "ownership", member->name, EXPLAIN_SKIPPED,
                     "the name '%.100s' matches this proxy's deny_upstream", package);
+    }
     if (repository_kind(repo) != REPO_GROUP)
         return;
     if (m->ours)

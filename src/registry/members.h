@@ -18,10 +18,16 @@ void members_of(struct registry *r, struct arena *a, const struct repo *repo, co
 /* Whether `repo` takes a refusal that may conceal an unknown name (upstream_request.concealed) for
  * NOT_FOUND. Every group does, and a proxy with `refuses_unknown` or of a format with `conceals_names`. */
 bool members_may_conceal(const struct repo *repo);
+/* True if the proxy's only_upstream has the package. No later member may then stand in for the proxy. */
+bool member_is_responsible(struct arena *a, const struct repo *proxy, const char *package);
+/* For a package that was not found: if a proxy's only_upstream has kept it from being asked, `why` says so. */
+void members_note_unapproved(struct registry *r, struct arena *a, const struct repo *repo,
+                             const char *package, struct why *why);
 /* Notes for an explained request which members are asked. */
 void members_explain(struct http_request *req, const struct repo *repo, const struct members *m,
                      const char *package);
 unsigned members_position(const struct members *m, int64_t id); /* m->count: it is not among them */
+bool member_denies(struct registry *r, struct arena *a, const struct group_member *m, const char *package);
 bool member_has_file(struct registry *r, const struct group_member *m, const char *path);
 /* Valid until control returns to the loop. NULL: deleted, or another repository has its name
  * now. */

@@ -140,8 +140,7 @@ static bool group_asks(struct registry *r, struct arena *a, const struct repo *g
 
     members_of(r, a, group, NULL, NULL, &members);
     unsigned position = members_position(&members, member_id);
-    const struct repo *proxy = position < members.count ? member_repo(r, &members.list[position]) : NULL;
-    return proxy && registry_asks_upstream(r, a, proxy, package, NULL);
+    return position < members.count && !member_denies(r, a, &members.list[position], package);
 }
 
 void owner_record(struct http_request *req, const struct repo_ref *repo, const struct repo *member,

@@ -60,7 +60,9 @@ static void proxy_load(struct registry *r, struct repo_entry *e)
     struct repo_rules *rules = &e->rules;
     struct why why = { "" };
 
-    rules->group.denied = group_resolve(r->worker->reader, &e->arena, e->pub.type, e->config).denied;
+    struct group names = group_resolve(r->worker->reader, &e->arena, e->pub.type, e->config);
+    rules->group.denied = names.denied;
+    rules->group.only = names.only;
     rules->missing_ttl_ms = s->negative_cache ? s->negative_ttl_ms : 0;
     rules->document_grace_ms = s->index_grace_ms < 0 ? standard_grace_ms(s->index_ttl_ms) : s->index_grace_ms;
     rules->revalidates = word_applies(r, e, s->revalidation, "http");

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`deny_upstream` on a proxy keeps names away from that proxy, and from no other member of a group."""
+"""`deny_upstream` and `only_upstream` keep names away from one proxy, and from no other member of a group."""
 
 import contextlib
 from urllib.parse import quote
@@ -49,9 +49,17 @@ class Scene:
     def deny(self, *patterns):
         self.admin.must("PATCH", f"/repositories/{self.public}", {"repo": {"deny_upstream": patterns}})
 
-    def deny_package(self):
+    def limit(self, proxy, *patterns):
+        self.admin.must("PATCH", f"/repositories/{proxy}", {"repo": {"only_upstream": patterns}})
+        self.relay.log.clear()
+
+    @property
+    def pattern(self):
         has_folders = self.kind.name in ("file", "conan")
-        self.deny("unrelated*", self.name.split("/")[0] + "/*" if has_folders else self.kind.named(self.name))
+        return self.name.split("/")[0] + "/*" if has_folders else self.kind.named(self.name)
+
+    def deny_package(self):
+        self.deny("unrelated*", self.pattern)
         self.relay.log.clear()
 
     def versions(self, repo):
@@ -84,7 +92,41 @@ def test_a_denied_name_comes_only_from_the_other_proxy(place, kind, relays):
             assert found.status in (200, 404) and b"1.9.0" not in found.body
     assert not scene.leaks()
     scene.deny()
+    if not kind.merges_members:  # The whole package now belongs to the private proxy.
+        place.admin.must("POST", f"/repositories/{scene.group}/free", {"package": scene.name, "version": "*"})
     assert scene.get(scene.group, "1.9.0").status == 200
+
+
+@pytest.mark.parametrize("kind", FORMATS, ids=str)
+def test_a_limited_proxy_serves_only_its_names(place, kind, relays):
+    scene = Scene(place, kind, relays)
+    scene.limit(scene.public, "other*")
+    scene.relay.every = scene.relay.status(409)
+    assert not kind.has_index or scene.versions(scene.group) == scene.versions(scene.private) != set()
+    assert scene.get(scene.group, "1.0.0").body == scene.real
+    assert scene.get(scene.group, "1.9.0").status == 404
+    refused = scene.get(scene.public, "1.9.0")
+    assert refused.status == 404 and b"an administrator can add" in refused.body, refused
+    assert not scene.leaks()
+    scene.relay.every = scene.relay.relay
+    scene.limit(scene.public, "other*", scene.pattern)
+    assert scene.get(scene.public, "1.9.0").status == 200
+    emptied = place.admin.api("PATCH", f"/repositories/{scene.public}", {"repo": {"only_upstream": []}})
+    assert emptied.status == 400, emptied
+
+
+@pytest.mark.parametrize("kind", FORMATS, ids=str)
+def test_no_member_stands_in_for_a_limited_proxy(place, kind, relays):
+    scene = Scene(place, kind, relays)
+    scene.limit(scene.private, scene.pattern)
+    place.admin.must("DELETE", f"/repositories/{scene.private}/cache")
+    if kind.name == "deb":  # proxies.md: the proxy needs its index to know the file.
+        scene.versions(scene.private)
+    group = place.repository(kind, "-group", members=[scene.private, scene.public], partial_indexes=True)
+    relays[1].every = relays[1].status(409)
+    assert kind.download(place.admin, group, scene.name, "1.0.0").status == 502
+    relays[1].every = relays[1].relay
+    assert scene.get(group, "1.0.0").body == scene.real
 
 
 @pytest.mark.parametrize("kind", [kind for kind in FORMATS if kind.name == "npm"], ids=str)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A proxy's own `deny_upstream`, for requests that are not about one package. registry_file and
- * registry_document apply it to all others, and registry_asks_upstream checks a single name.
+/* A proxy's own `deny_upstream` and `only_upstream`, for requests that are not about one package.
+ * registry_file and registry_document apply them to all others, and registry_asks_upstream checks one name.
  * Threads:   registry_* run on the worker's loop. */
 #ifndef PANTERA_REGISTRY_DENIED_H
 #define PANTERA_REGISTRY_DENIED_H
@@ -16,9 +16,9 @@ bool name_rules_allow(const char *rules, const struct document_source *source, c
 /* True if `proxy` denies any names, so that its upstream's catalogs cannot pass unchanged. */
 bool registry_denies_names(const struct repo *proxy);
 
-/* As registry_asks_upstream, but also false if only one of a group's proxies denies the package. */
-bool registry_asks_every_upstream(struct registry *r, struct arena *a, const struct repo *repo,
-                                  const char *package, package_owns *owns);
+/* False if the name is ours, or matches the `deny_upstream` of any proxy that answers for `repo`. */
+bool registry_may_reveal_name(struct registry *r, struct arena *a, const struct repo *repo,
+                              const char *package, package_owns *owns);
 
 /* registry_forward for a search. Fails with NOT_FOUND if `proxy` denies a word of the request's query. */
 void registry_forward_search(struct http_request *req, const struct repo *proxy, const char *url_path,

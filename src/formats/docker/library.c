@@ -28,7 +28,7 @@ static bool may_help(struct oci_call *c, const struct repo *repo, enum err e, co
     const struct repo **proxies = registry_members(r, &c->req->arena, repo, REPO_PROXY);
     bool outage = err_is_outage(e) && e != ERR_UPSTREAM_REFUSED;
 
-    if (!*proxies || !registry_asks_every_upstream(r, &c->req->arena, repo, c->image, remote_owns))
+    if (!*proxies || !registry_may_reveal_name(r, &c->req->arena, repo, c->image, remote_owns))
         return false;
     return e == ERR_NOT_FOUND || e == ERR_UPSTREAM_REFUSED || (outage && is_cached(c, proxies, full));
 }

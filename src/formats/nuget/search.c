@@ -223,7 +223,7 @@ static const char *private_word(struct http_request *req, const struct repo *rep
     const char *first = NULL;
 
     for (const char *word; (word = strsep(&rest, " \t:\",;*"));) {
-        if (!*word || registry_asks_every_upstream(worker_of(req)->registry, &req->arena, repo, word, NULL))
+        if (!*word || registry_may_reveal_name(worker_of(req)->registry, &req->arena, repo, word, NULL))
             continue;
         if (first)
             q->text = first;

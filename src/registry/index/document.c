@@ -361,11 +361,19 @@ static struct outcome member_outcome(const struct gather *g, const struct source
     return o;
 }
 
+/* Any member can supply a document whose digest is known. */
+static bool source_is_responsible(struct gather *g, const struct source *s)
+{
+    return !g->document.expected && !g->recorded.is_known && !g->document.kind->is_audit &&
+           member_is_responsible(&g->arena, repo_ref_get(g->worker->registry, &s->repo), g->document.package);
+}
+
 /* Removes members that failed or do not have the document. An error if none is left, or if one
  * failed in a strict group. */
 static enum err gather_sift(struct gather *g, struct buf *left_out, struct why *why)
 {
     struct outcome worst = { .err = OK };
+    bool lacks_responsible = false;
     unsigned n = 0;
 
     for (unsigned i = 0; i < g->count; i++) {
@@ -375,6 +383,7 @@ static enum err gather_sift(struct gather *g, struct buf *left_out, struct why *
             continue;
         }
         struct outcome o = member_outcome(g, s);
+        lacks_responsible |= outcome_kind(&o) > OUTCOME_DENIED && source_is_responsible(g, s);
         if (o.err != ERR_NOT_FOUND && !g->strict)
             log_warn("registry", "'%s' could not provide '%s': %s", s->pub.repo, g->document.path,
                      why_text(&o.why, o.err));
@@ -384,7 +393,7 @@ static enum err gather_sift(struct gather *g, struct buf *left_out, struct why *
         source_free(s);
     }
     g->count = n;
-    if (n && (!g->strict || outcome_kind(&worst) <= OUTCOME_DENIED))
+    if (n && !lacks_responsible && (!g->strict || outcome_kind(&worst) <= OUTCOME_DENIED))
         return OK;
     if (outcome_kind(&worst) <= OUTCOME_ABSENT)
         worst = outcome_not_found(requested_name(&g->document));
@@ -578,6 +587,9 @@ static void gather_opened(struct gather *g)
                                           named.version ? named.version : "*" };
         e = owner_lacks_file(&g->arena, g->repo_name, g->members.list[g->recorded.position].name, &file,
                              &why);
+    } else if (e == ERR_NOT_FOUND && !g->members.ours) {
+        struct registry *r = g->worker->registry;
+        members_note_unapproved(r, &g->arena, registry_repo(r, g->repo_name), g->document.package, &why);
     }
     if (g->document.kind->is_audit && g->left_out.length && (e == OK || e == ERR_NOT_FOUND))
         e = audit_report_gap(g, e, &why);

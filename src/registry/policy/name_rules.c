@@ -3,9 +3,11 @@
  * letter, a text and a tab. They come in this order:
  *
  *   pPROXY PATTERN   deny_upstream of one proxy
+ *   oPROXY PATTERN   only_upstream of that proxy, before the next proxy's rules
  *   dPATTERN         deny_upstream of the group
  *   aPATTERN         allow_upstream of the group
  *   hNAME            a hosted member used to have the package */
+#include <ctype.h>
 #include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
@@ -26,10 +28,12 @@ static void add_name(const char *name, void *arg)
 
 static void proxy_rules_add(struct buf *b, const struct repo *proxy)
 {
-    const struct group_texts *denied = &registry_group(proxy)->denied;
+    const struct group_texts *denied = &registry_group(proxy)->denied, *only = &registry_group(proxy)->only;
 
     for (unsigned i = 0; i < denied->count; i++)
         (void)buf_printf(b, "p%s %s\t", proxy->name, denied->list[i]);
+    for (unsigned i = 0; i < only->count; i++)
+        (void)buf_printf(b, "o%s %s\t", proxy->name, only->list[i]);
 }
 
 static void group_rules_add(struct buf *b, struct registry *r, const struct group *group)
@@ -67,7 +71,7 @@ static bool group_allows(const char *rules, const char *package, bool hosted)
 
     for (; *rules && *rules != '\n'; rules += n + 1) {
         n = strcspn(rules, "\t\n");
-        if (*rules == 'p')
+        if (*rules == 'p' || *rules == 'o')
             continue;
         if (*rules == 'h') {
             hosted = hosted || (n - 1 == length && memcmp(rules + 1, package, length) == 0);
@@ -85,18 +89,25 @@ static bool group_allows(const char *rules, const char *package, bool hosted)
 static bool proxy_denies(const char *rules, const struct document_source *source, const char *package)
 {
     char pattern[LIMIT_PATH + 1];
+    size_t name_length = strlen(source->repo);
+    bool is_limited = false;
 
-    for (; *rules == 'p'; rules = strchr(rules, '\t') + 1) {
+    for (const char *end; *rules == 'p' || *rules == 'o'; rules = end + 1) {
         const char *proxy = rules + 1;
-        size_t length = strlen(source->repo);
-        if (strncmp(proxy, source->repo, length) != 0 || proxy[length] != ' ')
+        end = strchr(rules, '\t');
+        if (strncmp(proxy, source->repo, name_length) != 0 || proxy[name_length] != ' ')
             continue;
-        const char *text = proxy + length + 1;
-        snprintf(pattern, sizeof pattern, "%.*s", (int)strcspn(text, "\t"), text);
-        if (group_pattern_denies(pattern, package))
+        const char *text = proxy + name_length + 1;
+        is_limited = *rules == 'o';
+        if (is_limited && isalnum((unsigned char)*text) && *text != *package)
+            continue; /* Allowlists are long, and this runs for each entry of a catalog. */
+        snprintf(pattern, sizeof pattern, "%.*s", (int)(end - text), text);
+        if (is_limited && group_pattern_includes(pattern, package))
+            return false;
+        if (!is_limited && group_pattern_denies(pattern, package))
             return true;
     }
-    return false;
+    return is_limited;
 }
 
 bool name_rules_allow(const char *rules, const struct document_source *source, const char *package,

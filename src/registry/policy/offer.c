@@ -21,7 +21,7 @@
 
 struct offering_member {
     struct repo repo;
-    struct group names; /* a proxy's own deny_upstream */
+    struct group names; /* a proxy's own deny_upstream and only_upstream */
     struct stored_policy *policy;
     struct meta_reader *policy_reader;
 };
@@ -160,8 +160,9 @@ bool offers_name(struct offers *o, struct meta_reader *r, int64_t member_id,
     else if (slash)
         package = arena_strndup(&o->scratch, package, (size_t)(slash - package));
     const struct offering_member *proxy = member_load(o, r, member);
-    if (!proxy ||
-        group_name_rule(&proxy->names, package_key(&o->scratch, o->repo.type, package)) == NAME_OURS)
+    const char *key = package_key(&o->scratch, o->repo.type, package);
+    if (!proxy || group_name_rule(&proxy->names, key) == NAME_OURS ||
+        !proxy_limit_includes(&proxy->names, key))
         return false;
     if (member_id == o->repo.id)
         return true;

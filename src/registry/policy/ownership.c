@@ -9,7 +9,7 @@
  *      images do not count, and neither do third-party members, which are skipped like proxies.
  *
  * A proxy has only the first rule. Its deny_upstream excludes that proxy, and leaves the other members of a
- * group alone (members_of). */
+ * group alone (members_of). So does a name that its only_upstream lacks, but that name is no secret. */
 #include <string.h>
 
 #include "pantera/base/clock.h"
@@ -116,7 +116,7 @@ static bool group_hosts(struct registry *r, struct arena *a, const struct repo *
 
 bool registry_denies_names(const struct repo *proxy)
 {
-    return registry_group(proxy)->denied.count > 0;
+    return registry_group(proxy)->denied.count > 0 || registry_group(proxy)->only.count > 0;
 }
 
 bool registry_asks_upstream(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
@@ -131,16 +131,18 @@ bool registry_asks_upstream(struct registry *r, struct arena *a, const struct re
 
     if (is_group && rule == NAME_OURS_IF_HOSTED)
         return !group_hosts(r, a, repo, package, name, owns);
-    return rule != NAME_OURS;
+    return rule != NAME_OURS && proxy_limit_includes(registry_group(repo), name);
 }
 
-bool registry_asks_every_upstream(struct registry *r, struct arena *a, const struct repo *repo,
-                                  const char *package, package_owns *owns)
+bool registry_may_reveal_name(struct registry *r, struct arena *a, const struct repo *repo,
+                              const char *package, package_owns *owns)
 {
-    struct members m;
+    const char *name = package_key(a, repo->type, package);
 
-    members_of(r, a, repo, package, owns, &m);
-    return !m.ours && m.count == registry_group(repo)->member_count;
+    for (const struct repo **proxy = registry_members(r, a, repo, REPO_PROXY); *proxy; proxy++)
+        if (group_name_rule(registry_group(*proxy), name) == NAME_OURS)
+            return false;
+    return repository_kind(repo) != REPO_GROUP || registry_asks_upstream(r, a, repo, package, owns);
 }
 
 /* --- lists of packages that a client uses: may upstream learn of them? --- */

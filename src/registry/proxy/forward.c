@@ -296,7 +296,7 @@ static const char *denied_word(struct http_request *req, const struct repo *prox
         const char *value = query_get(a, field, key);
         char *text = value ? arena_strdup(a, value) : NULL;
         for (const char *word; (word = strsep(&text, " +:,\""));)
-            if (*word && !registry_asks_upstream(worker_of(req)->registry, a, proxy, word, NULL))
+            if (*word && !registry_may_reveal_name(worker_of(req)->registry, a, proxy, word, NULL))
                 return word;
     }
     return NULL;

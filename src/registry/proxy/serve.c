@@ -62,6 +62,8 @@ void serve_fail(struct serve *s)
     }
     if (!o->err)
         *o = outcome_not_found(s->want.path);
+    if (o->err == ERR_NOT_FOUND && !s->has_record && !s->members.ours)
+        members_note_unapproved(s->worker->registry, &s->req->arena, repo, s->want.package, &o->why);
     s->failed(s->req, o->err, &o->why);
 }
 
@@ -181,7 +183,8 @@ bool serve_as(struct serve *s, const char *package, const char *version)
         registry_asks_upstream(r, &s->req->arena, proxy, package, NULL))
         return true;
     explain(s->req, "ownership", s->members.list[s->at].name, EXPLAIN_SKIPPED,
-            "the name '%.100s' belongs to your organization, so the upstream file is not served",
+            "the name '%.100s' belongs to your organization or is excluded from this proxy, so the upstream "
+            "file is not served",
             package ? package : "");
     return false;
 }

@@ -37,6 +37,8 @@ void serve_recall_owner(struct serve *s, const struct repo *repo)
     s->records_owner = !want->accompanies && !want->hidden && want->change != FILE_EXPIRES;
     struct version_owner owner =
         owner_of_path(r, repo, &s->members, want->accompanies ? want->accompanies : want->path);
+    if (owner.is_known && want->named_by_index) /* The members were chosen without the package's name. */
+        owner.is_known = !member_denies(r, &s->req->arena, &s->members.list[owner.position], want->package);
     s->has_record = owner.is_known && !want->accompanies;
     /* Where no index lists each file, a jar follows its POM. But the group may have served an earlier
      * member's copy before it kept records. */
@@ -118,8 +120,10 @@ static void settle_by_version(struct serve *s)
 {
     const struct repo *proxy = serve_member(s);
     bool may_have_file = proxy && absence_of(s, proxy) == ABSENCE_NONE;
+    bool has_version =
+        s->candidates[s->at].has_version || member_is_responsible(&s->req->arena, proxy, s->want.package);
 
-    if (may_have_file && s->candidates[s->at].has_version)
+    if (may_have_file && has_version)
         owner_settle(s, true, NULL);
     else if (may_have_file && s->want.version_list && !serve_wants_build(s, proxy))
         stored_index_read(s, proxy, s->want.version_list, on_version_list_read);

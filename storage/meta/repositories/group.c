@@ -93,6 +93,7 @@ static struct group group_walk(struct txn *rows, struct arena *a, const char *ty
     const struct repo_settings *settings = repo_settings_of(a, config);
 
     patterns_add(&w, &w.group.allowed, settings->allow_upstream);
+    patterns_add(&w, &w.group.only, settings->only_upstream);
     group_enter(&w, settings);
     while (json_array_size(w.waiting)) {
         size_t top = json_array_size(w.waiting) - 1;
@@ -129,6 +130,22 @@ bool group_pattern_denies(const char *pattern, const char *key)
         return true;
     return n > 2 && strcmp(pattern + n - 2, "/*") == 0 && strlen(key) == n - 2 &&
            strncasecmp(pattern, key, n - 2) == 0;
+}
+
+/* Case matters here, because two npm packages can differ in nothing else. */
+bool group_pattern_includes(const char *pattern, const char *key)
+{
+    size_t n = strlen(key);
+
+    return fnmatch(pattern, key, 0) == 0 || (strncmp(pattern, key, n) == 0 && strcmp(pattern + n, "/*") == 0);
+}
+
+bool proxy_limit_includes(const struct group *proxy, const char *key)
+{
+    for (unsigned i = 0; i < proxy->only.count; i++)
+        if (group_pattern_includes(proxy->only.list[i], key))
+            return true;
+    return proxy->only.count == 0;
 }
 
 enum name_rule group_name_rule(const struct group *g, const char *key)

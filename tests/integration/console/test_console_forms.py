@@ -45,7 +45,7 @@ def full_repository(admin, kind, upstream):
         "retention": [{"older_than": "90d", "unused_for": "30d", "keep_versions": 3, "match": "a*"}],
         "accept_files": {"a/b.tgz": "a" * 64}, "write_policy": "once", "host": f"{kind}.example",
         "deny_upstream": ["com.acme:*"], "allow_upstream": ["org.acme:*"], "third_party": True,
-        "cooldown.frozen_at": None if kind == "npm-proxy" else TIME}
+        "only_upstream": ["org.acme:*"], "cooldown.frozen_at": None if kind == "npm-proxy" else TIME}
     repo = {"type": kind}
     for field in admin.must("GET", f"/repository-types/{kind}")["fields"]:
         *outer, key = field["name"].split(".")

@@ -52,10 +52,10 @@ def test_order_and_ownership(make_node, up):
         assert admin.get("/all/x/a").body == b"hosted"
         put_group(admin, "listed", "one", "own", order="listed", allow_upstream=["*"])
         assert admin.get("/listed/x/a").body == up.url.encode()
-        # an earlier member is asked although a later one has cached the file, and its 404 is remembered
+        # a group asks the earlier member once, although a later one has cached the file
         before = up.count()
-        for _ in range(2):
-            assert admin.get("/all/y/b").body == second.url.encode()
+        for group in "open", "open", "all":
+            assert admin.get(f"/{group}/y/b").body == second.url.encode()
             assert up.count() == before + 1
         # one that fails is not one that has it not
         up.faults["z"] = up.status(500)

@@ -30,6 +30,7 @@ struct group {
     struct group_texts names;
     /* Patterns of packages, as package_key spells them. Inner groups add to `denied` only. */
     struct group_texts denied, allowed;
+    struct group_texts only; /* of a proxy; empty: it has no such limit */
 };
 
 /* `config`: {"repo": {...}} of a group of that type. */
@@ -47,5 +48,8 @@ enum name_rule {
 };
 enum name_rule group_name_rule(const struct group *g, const char *key);
 bool group_pattern_denies(const char *pattern, const char *key);
+/* For a proxy's only_upstream. */
+bool group_pattern_includes(const char *pattern, const char *key);
+bool proxy_limit_includes(const struct group *proxy, const char *key); /* true without a limit */
 
 #endif

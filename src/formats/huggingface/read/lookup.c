@@ -72,7 +72,8 @@ static void lookup_fail(struct lookup *l, enum err e, const struct why *why)
         lookup_refuse(l);
     else if (e != ERR_NOT_FOUND)
         hub_fail_download(l->call->req, e, why);
-    else if (repository_kind(l->found.member) == REPO_PROXY && strcmp(l->revision, HUB_MAIN) != 0)
+    else if (repository_kind(l->found.member) == REPO_PROXY && strcmp(l->revision, HUB_MAIN) != 0 &&
+             why_cause(why) != CAUSE_NOT_APPROVED)
         revision_missing(l);
     else
         hub_fail(l->call->req, "RepoNotFound", e, why);

@@ -170,6 +170,8 @@ def test_a_group_takes_a_model_from_one_member(place, hub):
     group = group_of(place, place.proxy(KIND, hosted), proxy_of(place, hub))
     assert get(place, group, "config.json", theirs).status == 200
     place.admin.repo("POST", f"/{hosted}/api/models/acme/lib/commit/main", commit_body({"a": b"first"}))
+    assert [get(place, group, name).status for name in ("config.json", "a")] == [200, 404]
+    place.admin.must("POST", f"/repositories/{group}/free", {"package": "acme/lib", "version": "*"})
     assert get(place, group, "a").body == b"first"
     assert [get(place, group, "config.json", revision).status for revision in ("main", theirs)] == [404, 404]
 
