@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads the manifests of images and other OCI artifacts.
- * What:    a manifest's parts and its kind. Any JSON is accepted, and so is NULL. Results point into that JSON.
+ * What:    a manifest's parts and its kind. The input can be any JSON, or NULL. Results point into it.
  * Threads: any. */
 #ifndef PANTERA_IMAGE_H
 #define PANTERA_IMAGE_H

@@ -20,7 +20,7 @@ void members_of(struct registry *r, struct arena *a, const struct repo *repo, co
 bool members_may_conceal(const struct repo *repo);
 /* True if the proxy's only_upstream has the package. No later member may then stand in for the proxy. */
 bool member_is_responsible(struct arena *a, const struct repo *proxy, const char *package);
-/* For a package that was not found: if a proxy's only_upstream has kept it from being asked, `why` says so. */
+/* For a package that was not found: if a proxy's only_upstream excludes it, `why` says so. */
 void members_note_unapproved(struct registry *r, struct arena *a, const struct repo *repo,
                              const char *package, struct why *why);
 /* Notes for an explained request which members are asked. */

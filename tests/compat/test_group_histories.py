@@ -113,7 +113,8 @@ class History:
         self.steps_run(gains[4:] + self.for_each_member(self.clear_cache, self.fail_cold, self.lose_cold))
 
 
-@pytest.fixture(name="places", scope="module", params=["0.7.0", pytest.param("0.6.0", marks=pytest.mark.long)])
+@pytest.fixture(name="places", scope="module",
+                params=["0.7.0", pytest.param("0.6.0", marks=pytest.mark.long)])
 def places_fixture(request, tmp_path_factory):
     """The upstreams, the release, and today's program."""
     release = next(release for release in RELEASES if release.version == request.param)

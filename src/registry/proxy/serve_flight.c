@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sends a file from upstream while it is stored. A flight is the one fetch of that file, and every request for
- * it follows that flight:
+/* Sends a file from upstream while it is stored. A flight is the one fetch of that file, and every request
+ * for it follows that flight:
  *
  *   serve_join → on_wake, whenever the flight has news
  *                  ├─ enough bytes are here → serve_begin → serve_pump, at the pace of the client

@@ -23,7 +23,8 @@ class Group:
 
     def set_members(self, *names):
         """Returns the warnings."""
-        saved = self.admin.api("PUT", "/repositories/all", {"repo": {"type": "maven-group", "members": names}})
+        repo = {"type": "maven-group", "members": names}
+        saved = self.admin.api("PUT", "/repositories/all", {"repo": repo})
         assert saved.status < 300, saved
         return saved.body.decode()
 
@@ -36,7 +37,8 @@ class Group:
 
     def wait_for_owner(self, member, client=None):
         def owners():
-            steps = (client or self.admin).must("GET", "/explain?repository=all&package=org.demo:lib@1.0")["steps"]
+            query = "repository=all&package=org.demo:lib@1.0"
+            steps = (client or self.admin).must("GET", f"/explain?{query}")["steps"]
             return [step["repository"] for step in steps if "already served" in str(step)]
 
         wait_until(f"{member} is the owner", lambda: owners() == [member])
