@@ -25,6 +25,16 @@ static bool begins_version(const struct undated_files *files, unsigned i)
     return i == 0 || strcmp(files->list[i - 1].version, files->list[i].version) != 0;
 }
 
+/* `i` is the version's first file. A stored file has a date already, but only for itself. */
+static bool needs_date(const struct document_source *s, const struct undated_files *files, unsigned i)
+{
+    const char *version = files->list[i].version;
+
+    if (i + 1 < files->count && !begins_version(files, i + 1))
+        return !policy_ignores_age(s->policy, version);
+    return !policy_suppose(s->policy, version, clock_wall_ms()).allowed;
+}
+
 unsigned undated_choose_versions(const struct document_source *s, struct undated_files *files,
                                  struct document_date *ret, unsigned room)
 {
@@ -39,8 +49,7 @@ unsigned undated_choose_versions(const struct document_source *s, struct undated
             skips_line = !lines.is_maintained;
             dateless = 0;
         }
-        if (skips_line || !begins_version(files, i) ||
-            policy_suppose(s->policy, version, clock_wall_ms()).allowed)
+        if (skips_line || !begins_version(files, i) || !needs_date(s, files, i))
             continue;
         const struct document_date *date = document_date_find(s, version);
         if (!date) {

@@ -12,6 +12,9 @@ struct policy_verdict_of policy_judge_entry(const struct document_source *s, con
                                             int64_t released_ms, const struct digest_values *listed,
                                             const char *path);
 
+/* True if even a new file of the version would skip the cooldown, for example because it is exempt. */
+bool policy_ignores_age(const struct policy_view *v, const char *version);
+
 /* Sorts files from the highest version down, in the order of the policy's format. */
 void policy_sort_files(const struct policy_view *v, struct document_date *files, unsigned count);
 

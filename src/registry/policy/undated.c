@@ -34,6 +34,13 @@ struct policy_verdict_of policy_judge_entry(const struct document_source *s, con
                              listed, path);
 }
 
+bool policy_ignores_age(const struct policy_view *v, const char *version)
+{
+    int64_t now_ms = clock_wall_ms();
+
+    return policy_age_verdict(v, version, now_ms, now_ms).allowed;
+}
+
 static int highest_first(const void *left, const void *right, void *format)
 {
     const struct document_date *a = left, *b = right;

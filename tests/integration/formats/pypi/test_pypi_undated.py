@@ -3,10 +3,13 @@
 
 import re
 
+from moving_names import zipped
+from pantera import figure_of, wait_until
+
 OLD, LATE, NEW = "lib-1.0-py3-none-any.whl", "lib-1.0.tar.gz", "lib-1.0.1-py3-none-any.whl"
 
 
-def listed(bench, ages, attributes=""):
+def listed(bench, ages, attributes="", downloaded=None, faults=None):
     """An age of None stands for a file without Last-Modified."""
     bench.up.files["lib/"] = "".join(f'<a href="/f/{name}" {attributes}>x</a>' for name in ages).encode()
     bench.up.headers["lib/"] = {"Content-Type": "text/html"}
@@ -14,7 +17,13 @@ def listed(bench, ages, attributes=""):
         bench.up.add(f"f/{name}", b"x", days or 0)
         if days is None:
             del bench.up.headers[f"f/{name}"]
-    page = bench.admin.get(f"/{bench.proxy('pypi', cooldown={'duration': 'P7D'})}/simple/lib/")
+    proxy = bench.proxy("pypi", cooldown={"duration": "P7D"})
+    if downloaded:
+        bench.up.files[f"f/{downloaded}"] = zipped("lib.py")
+        bench.admin.get(f"/{proxy}/lib/1.0/{downloaded}")
+        wait_until("the copy", lambda: not figure_of(bench.admin, "pantera_proxy_flights"))
+        bench.up.faults = faults or {}
+    page = bench.admin.get(f"/{proxy}/simple/lib/")
     return set(re.findall(r">(lib-[^<]*)</a>", page.body.decode()))
 
 
@@ -43,3 +52,10 @@ def test_a_long_history_needs_few_requests(bench):
     assert listed(bench, dict.fromkeys(names, 400)) == names
     assert len(bench.asked(".tar.gz")) == 16
     assert listed(bench, dict.fromkeys(names, 1)) == set()
+
+
+def test_a_download_hides_no_other_file_of_its_version(bench):
+    other = "lib-1.0-cp312-cp312-win_amd64.whl"
+    ages = {OLD: 400, other: 400, LATE: 1}
+    assert listed(bench, ages, downloaded=OLD) == {OLD, other}
+    assert OLD in listed(bench, ages, downloaded=OLD, faults={f"f/{other}": bench.up.status(409)})
