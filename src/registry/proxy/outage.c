@@ -47,8 +47,9 @@ bool flight_meets_firewall(struct flight *f)
 {
     const struct repo *proxy = flight_repo(f);
     const char *type = upstream_header(&f->request, "content-type");
+    bool is_challenge = f->request.status == 401 && upstream_header(&f->request, "www-authenticate");
 
-    if (!proxy || !type || !strstr(type, "text/"))
+    if (!proxy || !type || !strstr(type, "text/") || (is_challenge && !f->record.has_copy))
         return false;
     const struct repo_rules *rules = &repo_entry_of(proxy)->rules;
     if (f->remote < rules->remote_count && rules->remotes[f->remote].refuses_unknown)

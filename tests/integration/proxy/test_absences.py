@@ -180,3 +180,17 @@ def test_a_purge_also_ends_an_absence_that_is_being_stored(bench):
         bench.admin.must("DELETE", f"/repositories/{repo}/cache?path={name}")
         bench.admin.get(f"/{repo}/{name}", 404)
         assert bench.up.count(name) == 2
+
+
+@pytest.mark.parametrize("challenge, credentials, status", [
+    ({"WWW-Authenticate": "Basic"}, {}, 200), ({}, {}, 403),
+    ({"WWW-Authenticate": "Basic"}, {"token": "expired"}, 403)])
+def test_a_public_upstream_may_ask_for_a_password_for_some_unknown_names(bench, challenge, credentials, status):
+    with contextlib.closing(Upstream()) as vendor:
+        publish(bench.up, "left", "1.0.0")
+        vendor.faults["left"] = vendor.status(401, {"Content-Type": "text/plain", **challenge})
+        member = bench.repository("npm-proxy", remotes=[{"url": vendor.url, **credentials}])
+        group = bench.repository("npm-group", members=[proxy(bench, "npm"), member])
+        bench.admin.get(f"/{group}/unknown", 404)
+        wait_stored(bench.node, member, "unknown")
+        bench.admin.get(f"/{group}/left", status)
