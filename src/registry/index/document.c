@@ -9,7 +9,7 @@
  * Members without the document are left out. If a member fails, the request fails: without its part, builds
  * could silently resolve to other packages. A group with `partial_indexes` leaves the failed member out and
  * names it in a header. Every group does that with a member whose upstream may only be concealing that it
- * lacks the name. */
+ * lacks the name. A document that is named by its digest needs only one member. */
 #include <string.h>
 
 #include "pantera/base/buf.h"
@@ -49,8 +49,9 @@ struct gather {
     struct source **sources;
     unsigned count, pending;
     bool may_conceal;
-    bool strict;         /* a group that allows no partial index */
-    struct buf left_out; /* names of members that failed */
+    bool awaits_first_copy; /* document.takes_any_copy, and no member had one */
+    bool strict;            /* a group that allows no partial index */
+    struct buf left_out;    /* names of members that failed */
     unsigned char key[32];
     struct composed *making; /* set if we make the document */
     struct signer *signer;   /* of a signed document that we make */
@@ -373,6 +374,7 @@ static bool source_is_responsible(struct gather *g, const struct source *s)
 static enum err gather_sift(struct gather *g, struct buf *left_out, struct why *why)
 {
     struct outcome worst = { .err = OK };
+    bool is_named_by_digest = g->document.expected != NULL;
     bool lacks_responsible = false;
     unsigned n = 0;
 
@@ -387,13 +389,14 @@ static enum err gather_sift(struct gather *g, struct buf *left_out, struct why *
         if (o.err != ERR_NOT_FOUND && !g->strict)
             log_warn("registry", "'%s' could not provide '%s': %s", s->pub.repo, g->document.path,
                      why_text(&o.why, o.err));
-        if (outcome_kind(&o) > OUTCOME_ABSENT)
+        if (outcome_kind(&o) > OUTCOME_ABSENT && !is_named_by_digest)
             (void)buf_printf(left_out, "%s%s", left_out->length ? ", " : "", s->pub.repo);
         outcome_merge(&worst, o);
         source_free(s);
     }
     g->count = n;
-    if (n && !lacks_responsible && (!g->strict || outcome_kind(&worst) <= OUTCOME_DENIED))
+    if (n && !lacks_responsible &&
+        (!g->strict || is_named_by_digest || outcome_kind(&worst) <= OUTCOME_DENIED))
         return OK;
     if (outcome_kind(&worst) <= OUTCOME_ABSENT)
         worst = outcome_not_found(requested_name(&g->document));
@@ -612,6 +615,29 @@ static void gather_opened(struct gather *g)
         record_wait(g->req, WAIT_SANDBOX);
 }
 
+static struct gather *gather_new(struct http_request *req, const struct repo *repo, const struct document *d);
+static void gather_open(struct gather *g, const struct repo *repo);
+
+/* `s` has fetched the first copy. A new gather finds it and answers, because the sources that still wait for
+ * their upstreams need `g` until they end. */
+static void gather_hand_over(struct gather *g, const struct source *s)
+{
+    struct registry *r = g->worker->registry;
+    const struct repo *repo = registry_repo(r, g->repo_name);
+
+    if (!g->req || !repo || repo->id != g->repo_id ||
+        !member_has_file(r, &g->members.list[s->pub.position], g->document.path))
+        return;
+    record_member(g->req, s->repo.name, "miss");
+    record_upstream(g->req, s->asked_url);
+    struct gather *next = gather_new(g->req, repo, &g->document);
+    next->failed = g->failed;
+    next->done = g->done;
+    next->arg = g->arg;
+    g->req = NULL;
+    gather_open(next, repo);
+}
+
 static void on_opened(struct source *s, void *arg)
 {
     struct gather *g = arg;
@@ -620,6 +646,8 @@ static void on_opened(struct source *s, void *arg)
         s->on_place = NULL;
     if (--g->pending == 0)
         gather_opened(g);
+    else if (g->awaits_first_copy && s && s->outcome.err == OK)
+        gather_hand_over(g, s);
 }
 
 static bool document_admitted(const struct reach *reach, const struct document *d)
@@ -676,6 +704,7 @@ static void gather_open(struct gather *g, const struct repo *repo)
         g->sources[n++]->pub.position = i;
     }
     g->count = n;
+    g->awaits_first_copy = g->document.takes_any_copy && holder == members.count;
     registry_read_end(r);
     for (unsigned i = 0; i < n; i++)
         if (g->sources[i]->place != WAIT_NONE)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Limits how long a download waits for a silent upstream while another member has stored the file. */
+/* Limits how long a download waits for a silent upstream while another member can stand in. */
 #include <stdlib.h>
 
 #include "pantera/reply/explain.h"
@@ -9,12 +9,13 @@
 
 enum { LOOK_UP_MS = 250 }; /* for reading a stored index, whose digest a later member must match */
 
-/* Whether a member that has yet to take its turn has stored the file. */
+/* Whether a member that has yet to take its turn has stored the file, or can fetch it by its digest. */
 static bool has_substitute(const struct serve *s)
 {
     for (unsigned i = 0; i < s->members.count; i++)
         if (i != s->at && s->candidates[i].turn != TURN_OVER &&
-            member_has_file(s->worker->registry, &s->members.list[i], s->want.path))
+            (s->want.expected.kinds ||
+             member_has_file(s->worker->registry, &s->members.list[i], s->want.path)))
             return true;
     return false;
 }
