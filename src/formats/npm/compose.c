@@ -297,13 +297,29 @@ static void versions_join(struct composing *c, const struct document_source *s, 
     }
 }
 
-/* Reads only hosted manifests again, because upstreams do not note a version's channel. */
-static json_t *stand_in_find(const struct composing *c, const json_t *tags, const char *latest)
+enum deprecated_versions { DEPRECATED_COUNT, DEPRECATED_ARE_SKIPPED };
+
+/* `version` must be listed. An empty message ends a deprecation. */
+static bool is_deprecated(const struct composing *c, const char *version)
+{
+    const struct version_of *v = &c->list[json_integer_value(json_object_get(c->versions, version))];
+    json_t *message = span_json(span_get(manifest_read(v).all, "deprecated"));
+    bool has_message = json_is_true(message) || json_string_length(message) > 0;
+
+    json_decref(message);
+    return has_message;
+}
+
+/* Only hosted manifests are read for their channel, because upstreams do not note it. */
+static json_t *stand_in_find(const struct composing *c, const json_t *tags, const char *latest,
+                             enum deprecated_versions deprecated)
 {
     json_t *versions = json_object(), *doc = json_pack("{s:o, s:O}", "versions", versions, "dist-tags", tags);
 
     for (size_t i = 0; i < c->count; i++) {
         const struct version_of *v = &c->list[i];
+        if (deprecated == DEPRECATED_ARE_SKIPPED && is_deprecated(c, v->name))
+            continue;
         json_t *channel = v->is_hosted ? span_json(span_get(manifest_read(v).all, NPM_CHANNEL)) : NULL;
         json_object_set_new(versions, v->name, json_pack("{s:o*}", NPM_CHANNEL, channel));
     }
@@ -332,7 +348,7 @@ static const char *latest_since(const struct composing *c, const struct text *te
         bool is_between = npm_version_compare(v->name, latest) > 0 && npm_version_compare(v->name, limit) < 0;
         bool is_stable_enough = !strchr(v->name, '-') || strchr(limit, '-');
         if (is_between && is_stable_enough && released_ms(text->times, v->name) > former->date_ms &&
-            !span_get(manifest_read(v).all, "deprecated").at)
+            !is_deprecated(c, v->name))
             latest = v->name;
     }
     return latest;
@@ -340,8 +356,9 @@ static const char *latest_since(const struct composing *c, const struct text *te
 
 /* The version for a tag whose `current` one is hidden, or NULL. `latest` never gets a higher version, so
  * that a next major version does not become `latest` by accident. */
-static const char *tag_fall_back(const struct composing *c, const struct document_source *s,
-                                 const struct text *text, const char *tag, const char *current)
+static const char *target_find(const struct composing *c, const struct document_source *s,
+                               const struct text *text, const char *tag, const char *current,
+                               enum deprecated_versions deprecated)
 {
     const struct targets former = former_targets(c->q->arena, s->target_history, tag, current);
     bool is_latest = strcmp(tag, "latest") == 0;
@@ -350,11 +367,31 @@ static const char *tag_fall_back(const struct composing *c, const struct documen
     for (const struct target *t = former.list; t < former.list + former.count; t++) {
         if (is_latest && npm_version_compare(t->version, limit) > 0)
             continue;
-        if (json_object_get(text->places, t->version) && json_object_get(c->versions, t->version))
+        bool is_listed =
+            json_object_get(text->places, t->version) && json_object_get(c->versions, t->version);
+        if (is_listed && (deprecated == DEPRECATED_COUNT || !is_deprecated(c, t->version)))
             return is_latest ? latest_since(c, text, t, limit) : t->version;
         limit = t->version;
     }
-    return is_latest ? json_string_value(json_in(c->q->arena, stand_in_find(c, text->tags, limit))) : NULL;
+    if (!is_latest)
+        return NULL;
+    return json_string_value(json_in(c->q->arena, stand_in_find(c, text->tags, limit, deprecated)));
+}
+
+/* Publishers often deprecate a compromised release, because they cannot delete it. So a proxy falls back to a
+ * deprecated version only if there is no earlier one. */
+static const char *tag_fall_back(const struct composing *c, const struct document_source *s,
+                                 const struct text *text, const char *tag, const char *current)
+{
+    const char *nearest = target_find(c, s, text, tag, current, DEPRECATED_COUNT);
+
+    if (!nearest || !s->proxied || !is_deprecated(c, nearest))
+        return nearest;
+    const char *earlier = target_find(c, s, text, tag, current, DEPRECATED_ARE_SKIPPED);
+    if (!earlier || npm_version_compare(earlier, current) > 0)
+        return nearest;
+    bool is_stable_enough = !strchr(earlier, '-') || strchr(nearest, '-');
+    return is_stable_enough ? earlier : nearest;
 }
 
 /* `explain` shows one tag: the requested one, or else `latest`, or else the first. */
