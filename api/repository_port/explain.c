@@ -119,6 +119,18 @@ static json_t *identity(struct http_request *req, const struct asked *asked, int
                      NULL);
 }
 
+/* One request can read many documents of the same member. Takes `step`. */
+static void step_add_once(json_t *steps, json_t *step)
+{
+    for (size_t i = 0; i < json_array_size(steps); i++) {
+        if (json_equal(json_array_get(steps, i), step)) {
+            json_decref(step);
+            return;
+        }
+    }
+    json_array_append_new(steps, step);
+}
+
 /* The registry notes steps only after the format has checked the permission. So without a step, a 401 or
  * 403 is about the permission; later it is about a policy. */
 static json_t *steps_json(struct http_request *req, const struct asked *asked, int status, const char *text)
@@ -140,8 +152,8 @@ static json_t *steps_json(struct http_request *req, const struct asked *asked, i
         const struct explain_step *s = &e->steps[i];
         refused = refused || s->verdict == EXPLAIN_REFUSED;
         if (!s->repo || may_see(p, s->repo))
-            json_array_append_new(steps, step_json(s->name, s->verdict, s->repo,
-                                                   readable(&req->arena, s->text), fix_of(req, e, s)));
+            step_add_once(steps, step_json(s->name, s->verdict, s->repo, readable(&req->arena, s->text),
+                                           fix_of(req, e, s)));
     }
     if (status >= 400 && !refused && (!e->count || status != 404))
         json_array_append_new(steps, step_json(status != 401 && status != 403 ? "repository"
