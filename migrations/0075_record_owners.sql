@@ -11,3 +11,6 @@ CREATE TABLE file_owner (
 ) WITHOUT ROWID;
 CREATE INDEX file_owner_by_version ON file_owner (group_id, package, version, member_id);
 CREATE INDEX file_owner_by_member ON file_owner (member_id, path);
+
+-- When a client first got this manifest; 0 if none has. NULL for other files, and for older copies.
+ALTER TABLE upstream ADD COLUMN served_ms INTEGER;

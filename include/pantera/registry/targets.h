@@ -11,6 +11,8 @@
 #include "pantera/registry/document.h"
 
 #define ONLY_NAME "" /* for a document that has just one moving name */
+/* If clients use a part of a new target, the rest is awaited for so long. Nobody may need it any more. */
+#define CATCH_UP_MS (7LL * 24 * 3600 * 1000)
 
 struct target {
     const char *name, *version;
@@ -33,12 +35,22 @@ const char *registry_target_history(struct worker *w, struct arena *a, const str
 /* True if the proxy is offline, or if its upstream failed when it was last asked about `path`. */
 bool registry_is_cut_off(const struct repo *proxy, const char *path);
 
-/* Finds out whether clients can download a target that is an immutable document with `content`. They can if
- * upstream still has the document. Otherwise, and if upstream must not be asked (`stored_only`), the content
- * must be cached. A removed target counts then too, because registries routinely delete untagged images.
- * Calls `done` once, possibly inside the call, but not if the request ends first. */
-typedef void target_check_cb(bool is_available, void *arg);
-void registry_target_check(struct http_request *req, const struct repo *proxy, const struct document *d,
-                           target_check_cb *done, void *arg);
+/* The functions below are for targets that are immutable documents with `content`. Those with a `done` call it
+ * once, possibly inside the call, but not if the request ends first. */
+
+/* Records that the request got the target at `path`, in each proxy of `repo` that has a copy. Nothing waits for
+ * the write. If it fails, the next download repeats it. */
+void registry_target_served(struct http_request *req, const struct repo *repo, const char *path);
+
+/* Asks whether upstream still has the target. */
+typedef void target_probe_cb(bool is_upstream, void *arg);
+void registry_target_probe(struct http_request *req, const struct repo *proxy, const struct document *d,
+                           target_probe_cb *done, void *arg);
+
+/* Finds out which of the target's content is cached. `files` has a boolean for each document.file, such as a
+ * platform, and lives as long as the request. It is NULL if the cache is not enough for any client. */
+typedef void target_survey_cb(json_t *files, void *arg);
+void registry_target_survey(struct http_request *req, const struct repo *proxy, const struct document *d,
+                            target_survey_cb *done, void *arg);
 
 #endif

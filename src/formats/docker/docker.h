@@ -68,9 +68,9 @@ bool oci_range_parse(const char *text, int64_t *ret_first, int64_t *ret_last);
 
 struct oci_reference {
     struct oci_digest digest;
-    bool manifest;    /* otherwise a blob */
-    bool either;      /* unclear media type: manifest or blob */
-    bool is_platform; /* oci_member_is_platform, and certainly a manifest */
+    bool manifest;        /* otherwise a blob */
+    bool either;          /* unclear media type: manifest or blob */
+    const char *platform; /* its name, or "" without one; NULL: it is not the image of a platform */
 };
 enum oci_dated { OCI_DATED_BY_NOTHING, OCI_DATED_BY_CONFIG, OCI_DATED_BY_IMAGE };
 struct oci_manifest {

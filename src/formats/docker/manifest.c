@@ -82,7 +82,10 @@ static enum err add_child(struct parse *p, const struct oci_descriptor *descript
 
     /* Build caches put layers into an index. */
     r.either = !oci_type_is_index(descriptor->media_type) && !oci_type_is_image(descriptor->media_type);
-    r.is_platform = !r.either && oci_member_is_platform(descriptor);
+    if (!r.either && oci_member_is_platform(descriptor)) {
+        const char *name = oci_platform_name(p->arena, descriptor->platform);
+        r.platform = name ? name : "";
+    }
     if (!e)
         note_first(p, descriptor, &r.digest);
     return e ? e : reference_add(p, &r);

@@ -99,14 +99,27 @@ int64_t remote_date_of(const char *dates, const char *digest)
     return at && at[strlen(digest)] == '=' ? strtoll(at + strlen(digest) + 1, NULL, 10) : -1;
 }
 
-static json_t *parts_of(struct arena *a, const struct oci_manifest *m, bool only_platforms)
+static json_t *parts_of(struct arena *a, const struct oci_manifest *m)
 {
     json_t *parts = json_array();
 
     for (unsigned i = 0; i < m->reference_count && json_array_size(parts) < PARTS_MOST; i++)
-        if (m->references[i].manifest && (m->references[i].is_platform || !only_platforms))
+        if (m->references[i].manifest)
             json_array_append_new(parts, json_string(oci_digest_text(a, &m->references[i].digest)));
     return parts;
+}
+
+/* {digest: the platform's name} */
+static json_t *platforms_of(struct arena *a, const struct oci_manifest *m)
+{
+    json_t *platforms = json_object();
+
+    for (unsigned i = 0; i < m->reference_count && json_object_size(platforms) < PARTS_MOST; i++) {
+        const struct oci_reference *r = &m->references[i];
+        if (r->platform)
+            json_object_set_new(platforms, oci_digest_text(a, &r->digest), json_string(r->platform));
+    }
+    return platforms;
 }
 
 /* The digest of the image that an attachment accompanies. NULL: the manifest is an image, or the reference
@@ -131,9 +144,9 @@ static json_t *facts_of(const struct document_request *q, const struct document_
     int64_t created = s->modified_ms > 0 ? s->modified_ms : oci_manifest_created_ms(m);
     json_t *facts =
         json_pack("{s:s, s:b, s:s, s:o, s:s*}", "repo", s->repo, "judged", s->policy != NULL, "digest",
-                  digest_of(q, s), "parts", parts_of(q->arena, m, false), "subject", subject_of(q, m));
+                  digest_of(q, s), "parts", parts_of(q->arena, m), "subject", subject_of(q, m));
 
-    json_object_set_new(facts, "platforms", parts_of(q->arena, m, true));
+    json_object_set_new(facts, "platforms", platforms_of(q->arena, m));
     if (m->doubtful_layers) {
         json_object_set(facts, "layers", m->doubtful_layers);
         json_object_set_new(facts, "oci", json_boolean(strcmp(m->media_type, TYPE_OCI_MANIFEST) == 0));

@@ -23,6 +23,7 @@
 #include "pantera/registry/pull_gate.h"
 #include "pantera/registry/recorded_owner.h"
 #include "pantera/registry/stage.h"
+#include "pantera/registry/targets.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/remote_documents.h"
 #include "src/formats/docker/remote_tag.h"
@@ -144,6 +145,15 @@ static void hosted_use_note(struct oci_call *c, const struct repo *member, const
         download_note_use(c->req, member, c->pull.path);
 }
 
+static void served_note(struct oci_call *c, const char *digest_text)
+{
+    const struct repo *repo = repo_ref_get(worker_of(c->req)->registry, &c->repo);
+    struct oci_digest digest;
+
+    if (repo && oci_digest_parse(digest_text, &digest))
+        registry_target_served(c->req, repo, manifest_path(&c->req->arena, c->image, &digest));
+}
+
 /* Without a policy nothing has read the manifest, so the stored row tells the member and the digest. */
 static void on_pulled(void *arg)
 {
@@ -171,8 +181,10 @@ static void on_pulled(void *arg)
         digest = c->reference;
     else
         oci_note_pull(c, repo, c->reference);
-    if (digest && req->method == HTTP_M_GET)
+    if (digest && req->method == HTTP_M_GET) {
         oci_note_pull(c, repo, digest);
+        served_note(c, digest);
+    }
     hosted_use_note(c, repo, digest);
 }
 

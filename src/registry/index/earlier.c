@@ -9,13 +9,13 @@
 #include <string.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "pantera/base/work.h"
 #include "pantera/meta/artifacts/upstream.h"
+#include "pantera/registry/targets.h"
 #include "src/registry/index/readers.h"
 
 enum { READS_MAX = 128, DEPTH_MAX = 3 };
-/* If clients use a part of the new content, the rest is awaited for so long. Nobody may need it any more. */
-#define CATCH_UP_MS (7LL * 24 * 3600 * 1000)
 
 const struct document_kind content_file_kind = { .name = "content-file" };
 DOCUMENT_NAMED(content_file_kind);
@@ -31,8 +31,8 @@ struct comparison {
     struct source *source;
     const struct document *document;
     void (*surveyed)(struct comparison *c, const struct stock *stock);
-    void (*done)(struct source *s);                    /* of earlier_compare */
-    void (*checked)(struct source *s, bool is_stored); /* of content_check */
+    void (*done)(struct source *s);                   /* of earlier_compare */
+    void (*checked)(struct source *s, json_t *files); /* of content_check */
     const char *earlier_path;
     struct artifact_row earlier_row;
     struct stock current, earlier;
@@ -269,11 +269,12 @@ void earlier_compare(struct source *s, void (*done)(struct source *s))
 
 static void on_content_surveyed(struct comparison *c, const struct stock *stock)
 {
-    json_decref(stock->files);
-    c->checked(c->source, stock->is_whole);
+    json_t *files = json_in(&c->source->arena, stock->files);
+
+    c->checked(c->source, stock->is_whole ? files : NULL);
 }
 
-void content_check(struct source *s, const struct document *d, void (*done)(struct source *s, bool is_stored))
+void content_check(struct source *s, const struct document *d, void (*done)(struct source *s, json_t *files))
 {
     struct comparison *c = arena_alloc(&s->arena, sizeof *c);
 

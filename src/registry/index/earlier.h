@@ -11,9 +11,8 @@ bool earlier_exists(struct source *s);
 /* Sets s->earlier if an outage needs that copy, and deletes the copy if not. `done` runs once, maybe inside
  * the call. */
 void earlier_compare(struct source *s, void (*done)(struct source *s));
-/* Tells whether the proxy of `s` has a copy of `d`, and the content that a client needs with it. `done` runs
- * once, maybe inside the call. */
-void content_check(struct source *s, const struct document *d,
-                   void (*done)(struct source *s, bool is_stored));
+/* Tells which content of `d` the proxy of `s` has. `files` is as for target_survey_cb, but belongs to `s`.
+ * `done` runs once, maybe inside the call. */
+void content_check(struct source *s, const struct document *d, void (*done)(struct source *s, json_t *files));
 
 #endif

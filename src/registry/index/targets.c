@@ -13,8 +13,10 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/http/tether.h"
+#include "pantera/meta/artifacts/served_manifest.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/repositories/settings.h"
+#include "pantera/registry/download_recorder.h"
 #include "src/registry/index/earlier.h"
 #include "src/registry/index/readers.h"
 #include "src/registry/index/target_history.h"
@@ -121,6 +123,29 @@ void targets_note(struct worker *w, const struct repo *proxy, const struct docum
     source_read_bare(w, proxy, d, on_copy_read, n);
 }
 
+/* --- recording what clients got --- */
+
+void registry_target_served(struct http_request *req, const struct repo *repo, const char *path)
+{
+    struct worker *w = worker_of(req);
+
+    if (req->explanation || !download_is_use(req) || w->registry->closing ||
+        !meta_op_available(w->reader, "manifest.served"))
+        return;
+    for (const struct repo **member = registry_members(w->registry, &req->arena, repo, REPO_PROXY); *member;
+         member++) {
+        if (!manifest_awaits_client(w->reader, (*member)->id, path))
+            continue;
+        json_t *args = json_pack("{s:I, s:s}", "repo_id", (json_int_t)(*member)->id, "path", path);
+        struct proposal *p = malloc(sizeof *p);
+        check(p != NULL);
+        *p = (struct proposal){
+            .op = "manifest.served", .args = args, .home = &w->loop, .on_done = proposal_discard
+        };
+        cluster_propose(w->cluster, p);
+    }
+}
+
 /* --- checking a target --- */
 
 bool registry_is_cut_off(const struct repo *proxy, const char *path)
@@ -132,44 +157,65 @@ struct target_check {
     struct http_request *req; /* NULL: it has ended */
     struct arena arena;
     struct document target;
-    struct document probe; /* a second copy that expires, so that a 404 leaves the target's own copy alone */
-    target_check_cb *done;
+    target_probe_cb *probed;
+    target_survey_cb *surveyed;
     void *arg;
 };
 
-static void target_check_end(struct source *probe, bool is_available)
-{
-    struct target_check *c = probe->arg;
-
-    source_free(probe);
-    if (c->req)
-        c->done(is_available, c->arg);
-    arena_release(&c->arena);
-    tether_free(c);
-}
-
-static void on_probed(struct source *probe, void *arg)
-{
-    struct target_check *c = arg;
-
-    if (probe->outcome.err == OK && !probe->stale && !c->probe.stored_only)
-        target_check_end(probe, true);
-    else
-        content_check(probe, &c->target, target_check_end);
-}
-
-void registry_target_check(struct http_request *req, const struct repo *proxy, const struct document *d,
-                           target_check_cb *done, void *arg)
+static struct target_check *target_check_new(struct http_request *req, const struct document *d, void *arg)
 {
     struct target_check *c = tether_new(sizeof *c);
 
     tether_tie(c, req, &c->req);
     arena_init(&c->arena);
-    c->probe = c->target = document_copy(&c->arena, d);
-    c->probe.path = arena_printf(&c->arena, CHECKED_COPIES "%016llx-%s",
-                                 (unsigned long long)hash_text(d->path), path_file_name(d->path));
-    c->probe.forever = d->stored_only;
-    c->done = done;
+    c->target = document_copy(&c->arena, d);
     c->arg = arg;
-    (void)source_open(worker_of(req), proxy, &c->probe, auth_caller_id(req), on_probed, c);
+    return c;
+}
+
+static void target_check_free(struct target_check *c, struct source *s)
+{
+    source_free(s);
+    arena_release(&c->arena);
+    tether_free(c);
+}
+
+static void on_probed(struct source *s, void *arg)
+{
+    struct target_check *c = arg;
+
+    if (c->req)
+        c->probed(s->outcome.err == OK && !s->stale, c->arg);
+    target_check_free(c, s);
+}
+
+/* Opens a second copy that expires, so that a 404 leaves the target's own copy alone. */
+void registry_target_probe(struct http_request *req, const struct repo *proxy, const struct document *d,
+                           target_probe_cb *done, void *arg)
+{
+    struct target_check *c = target_check_new(req, d, arg);
+
+    c->target.path = arena_printf(&c->arena, CHECKED_COPIES "%016llx-%s",
+                                  (unsigned long long)hash_text(d->path), path_file_name(d->path));
+    c->target.forever = false;
+    c->probed = done;
+    (void)source_open(worker_of(req), proxy, &c->target, auth_caller_id(req), on_probed, c);
+}
+
+static void on_surveyed(struct source *s, json_t *files)
+{
+    struct target_check *c = s->arg;
+
+    if (c->req)
+        c->surveyed(json_in(&c->req->arena, json_incref(files)), c->arg);
+    target_check_free(c, s);
+}
+
+void registry_target_survey(struct http_request *req, const struct repo *proxy, const struct document *d,
+                            target_survey_cb *done, void *arg)
+{
+    struct target_check *c = target_check_new(req, d, arg);
+
+    c->surveyed = done;
+    content_check(source_new(worker_of(req), proxy, &c->target, 0, NULL, c), &c->target, on_surveyed);
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/artifacts/served_manifest.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/artifacts/file_owner.h"
 #include "storage/meta/artifacts/objects.h"
@@ -121,10 +122,13 @@ static void copy_duplicate(struct txn *t, int64_t repo_id, const char *from, con
         return;
     absence_delete(t, repo_id, to);
     check(!sql_do(t, "DELETE FROM upstream WHERE repo_id = ? AND path = ?", "is", repo_id, to));
+    manifest_row_prepare(t, repo_id, to);
     check(!sql_do(t,
                   "INSERT INTO upstream (repo_id, path, remote, url, released_ms, checked_ms) "
                   "SELECT repo_id, ?, remote, url, released_ms, checked_ms FROM upstream "
-                  "WHERE repo_id = ? AND path = ?",
+                  "WHERE repo_id = ? AND path = ? ON CONFLICT (repo_id, path) DO UPDATE SET "
+                  "remote = excluded.remote, url = excluded.url, released_ms = excluded.released_ms, "
+                  "checked_ms = excluded.checked_ms",
                   "sis", to, repo_id, from));
 }
 
@@ -167,6 +171,7 @@ static enum err row_put(struct txn *t, const json_t *args, struct why *why)
     if (!remote || !path)
         return fail(why, ERR_BAD_REQUEST, "upstream: bad arguments");
     absence_delete(t, arg_int(args, "repo_id", 0), path);
+    manifest_row_prepare(t, arg_int(args, "repo_id", 0), path);
     check(!sql_do(t,
                   "INSERT INTO upstream (repo_id, path, remote, url, etag, last_modified, released_ms, "
                   "checked_ms) VALUES (?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT (repo_id, path) DO UPDATE SET "

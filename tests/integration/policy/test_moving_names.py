@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Under a cooldown, a name that moves resolves to its newest allowed target."""
 import contextlib
+import json
 from urllib.parse import urlencode
 
 import pytest
@@ -30,6 +31,7 @@ def test_a_name_advances_as_its_targets_leave_the_cooldown(bench, kind, in_group
         told = explain(bench, url=name.url())
         assert (told["waiting"]["served"], told["waiting"]["newest"]) == (targets[days], targets[2])
         assert targets[2] in told["summary"]
+        assert all(told["steps"].count(step) == 1 for step in told["steps"])
     name.cooldown(1)
     assert name.resolve() == targets[2]
     assert "waiting" not in explain(bench, url=name.url())
@@ -99,6 +101,17 @@ def test_latest_advances_to_a_release_that_came_between_two_requests(bench):
     assert name.resolve() == unseen
 
 
+@pytest.mark.parametrize("kind, is_watched", [(NpmLatest, False), (NpmLatest, True), (NpmNext, True)])
+def test_a_dist_tag_avoids_deprecated_versions(bench, kind, is_watched):
+    name = kind(bench)
+    good, bad, _ = map(name.move if is_watched else name.publish, (30, 20, 1))
+    document = json.loads(bench.up.files["lib"])
+    for version, message, served in (bad, "compromised", good), (good, "old", bad), (good, "", good):
+        document["versions"][version]["deprecated"] = message
+        bench.offer("lib", document)
+        assert name.resolve() == served
+
+
 def test_a_full_history_keeps_the_allowed_target(bench):
     name = GoLatest(bench)
     allowed = name.move(30)
@@ -119,6 +132,15 @@ def test_an_index_waits_for_its_youngest_platform(bench):
     tag = IndexTag(bench)
     old = tag.move(30)
     tag.publish(8, arm_delay=2)
+    assert tag.resolve() == old
+
+
+def test_a_new_platform_that_is_still_in_cooldown_works_on_the_second_try(bench):
+    tag = IndexTag(bench)
+    old = tag.publish(30)
+    tag.get()
+    tag.publish(8, arm_delay=2)
+    tag.get(f"a/web/manifests/{tag.get().json()['manifests'][1]['digest']}", 403)
     assert tag.resolve() == old
 
 
