@@ -64,12 +64,6 @@ static bool has_fallback(const struct flight *f)
     return f->record.has_copy || f->record.absence != ABSENCE_NONE;
 }
 
-/* An index can do without a date, but only gives it up when other requests find the remote silent too. */
-static bool may_release(const struct flight *f)
-{
-    return has_fallback(f) || (f->order.date && remote_is_silent(f->repo.id, f->remote_url));
-}
-
 static void change_overdue(struct flight *f, void *arg)
 {
     f->is_overdue = *(bool *)arg;
@@ -78,7 +72,10 @@ static void change_overdue(struct flight *f, void *arg)
 
 static void overdue_set(struct flight *f, bool is_overdue)
 {
-    if (is_overdue != f->is_overdue && (!is_overdue || may_release(f)))
+    if (is_overdue == f->is_overdue)
+        return;
+    /* An index can do without a date, but only gives it up if other requests find the remote silent too. */
+    if (!is_overdue || has_fallback(f) || (f->order.date && remote_is_silent(f->repo.id, f->remote_url)))
         flight_changed(f, change_overdue, &is_overdue);
 }
 
