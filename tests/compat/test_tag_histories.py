@@ -64,7 +64,8 @@ class Side(ImageTag):
         image = part and self.fetch(f"manifests/{part['digest']}")
         if not image:
             return None
-        if not all(self.fetch(f"blobs/{b['digest']}") for b in (image.json()["config"], *image.json()["layers"])):
+        blobs = image.json()["config"], *image.json()["layers"]
+        if not all(self.fetch(f"blobs/{blob['digest']}") for blob in blobs):
             return None
         wait_until("the copies", lambda: not figure_of(self.bench.admin, "pantera_proxy_flights"))
         return self.images.index(sha(index.body))

@@ -35,12 +35,14 @@ const char *registry_target_history(struct worker *w, struct arena *a, const str
 /* True if the proxy is offline, or if its upstream failed when it was last asked about `path`. */
 bool registry_is_cut_off(const struct repo *proxy, const char *path);
 
-/* The functions below are for targets that are immutable documents with `content`. Those with a `done` call it
- * once, possibly inside the call, but not if the request ends first. */
+/* The functions below are for targets that are immutable documents with `content`. Those with a `done` call
+ * it once, possibly inside the call, but not if the request ends first. */
 
-/* Records that the request got the target at `path`, in each proxy of `repo` that has a copy. Nothing waits for
- * the write. If it fails, the next download repeats it. */
+/* Records that the request got the target at `path`, in each proxy of `repo` that has a copy. Nothing waits
+ * for the write. If it fails, the next download repeats it. */
 void registry_target_served(struct http_request *req, const struct repo *repo, const char *path);
+/* When a client first got the target, or 0. */
+int64_t registry_target_served_ms(struct worker *w, const struct repo_ref *proxy, const char *path);
 
 /* Asks whether upstream still has the target. */
 typedef void target_probe_cb(bool is_upstream, void *arg);

@@ -8,8 +8,8 @@
  *   DATE   reads its date. An index is as young as its youngest platform in use, because platforms are often
  *          built hours apart. The others are not fetched, because registries count manifest downloads.
  *   JUDGE  asks the policy after each date, so an image in cooldown costs only one platform.
- *   CHECK  takes the image if upstream still has it, or if clients got it and it is cached. If the cache lacks
- *          a platform in use, an older image with more platforms is better.
+ *   CHECK  takes the image if upstream still has it, or if clients got it and it is cached. If the cache
+ *          lacks a platform in use, an older image with more platforms is better.
  *
  * This only chooses. remote_manifest.c then puts the chosen image through the checks of every pull. */
 #include "src/formats/docker/remote_tag.h"
@@ -19,7 +19,6 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
-#include "pantera/meta/artifacts/served_manifest.h"
 #include "pantera/registry/stage.h"
 #include "pantera/registry/targets.h"
 #include "pantera/reply/explain.h"
@@ -73,8 +72,7 @@ static struct document manifest_document(const struct tag_search *s, const char 
 
 static int64_t served_ms(const struct tag_search *s, const char *digest)
 {
-    return manifest_served_ms(worker_of(s->call->req)->reader, s->owner.id,
-                              manifest_document(s, digest).path);
+    return registry_target_served_ms(worker_of(s->call->req), &s->owner, manifest_document(s, digest).path);
 }
 
 static const struct repo *owner_get(const struct tag_search *s)

@@ -146,6 +146,11 @@ void registry_target_served(struct http_request *req, const struct repo *repo, c
     }
 }
 
+int64_t registry_target_served_ms(struct worker *w, const struct repo_ref *proxy, const char *path)
+{
+    return manifest_served_ms(w->reader, proxy->id, path);
+}
+
 /* --- checking a target --- */
 
 bool registry_is_cut_off(const struct repo *proxy, const char *path)

@@ -185,7 +185,7 @@ def test_a_purge_also_ends_an_absence_that_is_being_stored(bench):
 @pytest.mark.parametrize("challenge, credentials, status", [
     ({"WWW-Authenticate": "Basic"}, {}, 200), ({}, {}, 403),
     ({"WWW-Authenticate": "Basic"}, {"token": "expired"}, 403)])
-def test_a_public_upstream_may_ask_for_a_password_for_some_unknown_names(bench, challenge, credentials, status):
+def test_a_public_upstream_may_ask_for_a_password_for_unknown_names(bench, challenge, credentials, status):
     with contextlib.closing(Upstream()) as vendor:
         publish(bench.up, "left", "1.0.0")
         vendor.faults["left"] = vendor.status(401, {"Content-Type": "text/plain", **challenge})
