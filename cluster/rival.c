@@ -60,6 +60,15 @@ static bool is_rejected(const struct cluster *c, int id)
     return folder_has(c->options, name);
 }
 
+/* A member with an empty folder can join the rival, and must not get what the rival was refused. */
+static bool any_member_is_rejected(struct cluster *c)
+{
+    for (const struct peer *p = c->peers; c->running && p < c->peers + MOST_MEMBERS; p++)
+        if (p->id && node_is_member(c, p->id, NULL) && is_rejected(c, p->id))
+            return true;
+    return false;
+}
+
 static void rejection_write(struct work *work)
 {
     struct cluster *c = container_of(work, struct cluster, rivalry.work);
@@ -131,7 +140,7 @@ bool rival_check(struct cluster *c, struct peer *p, const struct hello *h)
             rejection_store(c, p->id, false);
         return true;
     }
-    if (was_rejected)
+    if (was_rejected || any_member_is_rejected(c))
         return rival_refuse(c, p);
     if (!c->running || c->diverged || !node_is_member(c, p->id, NULL))
         return true;

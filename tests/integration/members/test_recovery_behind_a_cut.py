@@ -126,6 +126,23 @@ def test_a_majority_without_artifacts_keeps_its_data_too(cluster):
     assert not any(map(has_given_way, cluster.nodes))
 
 
+def test_the_last_copy_is_kept_when_an_emptied_member_joins_the_other_side(cluster):
+    recovered, emptied, last = cluster.nodes
+    cluster.cut(recovered)
+    force_recovery(recovered)
+    Patient(last).login().put_role("kept", {"r": ["read"]})
+    cluster.heal()
+    wait_until("the decision is stored", lambda: rejections(last), 60)
+    last.kill()
+    emptied.kill()
+    emptied.wipe()
+    emptied.start()
+    last.start(wait=False)
+    refusal = b"node %d %s" % (emptied.id, SPLIT)
+    wait_until("the next decision", lambda: refusal in last.log() or has_given_way(last), 60)
+    assert not has_given_way(last)
+
+
 def test_lost_nodes_that_return_together_form_no_majority(make_cluster):
     """With this timeout, the recovered node reaches them before their first election."""
     survivor, *lost = make_cluster().nodes
