@@ -33,7 +33,11 @@ void advise_group_members(struct http_request *req, const char *name, const json
         return;
     struct group before = group_resolve(reader, a, row.type, json_in(a, json_loads(row.config, 0, NULL)));
     struct group after = group_resolve(reader, a, row.type, config);
-    bool has_records = group_proxy_count(&before) > 1 && file_owners_exist(reader, row.id);
+    if (before.only.count == 0 && after.only.count > 0)
+        reply_warn(req, "if a group has already served one of these names from another proxy, those versions "
+                        "keep coming from there. To change that, run `pantera package free GROUP NAME '*'`");
+
+    bool has_records = file_owners_exist(reader, row.id);
     bool loses_proxy = false, demotes_proxy = false;
     int kept = 0;
 

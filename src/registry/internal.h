@@ -31,6 +31,7 @@ struct repo_rules {
     /* groups */
     struct group group;    /* any other repository is its own only member */
     const char *upload_to; /* the member that takes uploads, or NULL */
+    bool records_owners;
 };
 
 struct repo_entry {

@@ -90,18 +90,17 @@ void members_note_unapproved(struct registry *r, struct arena *a, const struct r
 {
     if (!repo || !package || why_cause(why))
         return;
+    /* The last proxy is the public one. An earlier one with a limit has private names, and no allowlist. */
+    const struct repo *last = NULL;
     const struct group *group = registry_group(repo);
-    for (unsigned i = group->member_count; i-- > 0;) { /* backwards, because public registries come last */
-        const struct repo *proxy = group->members[i].proxy ? member_repo(r, &group->members[i]) : NULL;
-        if (proxy && is_beyond_limit(a, proxy, package)) {
-            fail_because(
-                why, ERR_NOT_FOUND, CAUSE_NOT_APPROVED,
-                "'%.100s' not found. The proxy '%s' serves only approved names; an administrator can "
-                "add this one to its only_upstream",
-                package, proxy->name);
-            return;
-        }
-    }
+    for (unsigned i = group->member_count; !last && i-- > 0;)
+        if (group->members[i].proxy)
+            last = member_repo(r, &group->members[i]);
+    if (last && is_beyond_limit(a, last, package))
+        fail_because(why, ERR_NOT_FOUND, CAUSE_NOT_APPROVED,
+                     "'%.100s' not found. The proxy '%s' serves only approved names; an administrator can "
+                     "add this one to its only_upstream",
+                     package, last->name);
 }
 
 void members_explain(struct http_request *req, const struct repo *repo, const struct members *m,

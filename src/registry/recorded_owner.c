@@ -22,7 +22,7 @@ static _Atomic unsigned write_count;
 
 bool group_records_owners(const struct repo *repo)
 {
-    return group_proxy_count(registry_group(repo)) > 1;
+    return repo_entry_of(repo)->rules.records_owners;
 }
 
 /* --- reading --- */

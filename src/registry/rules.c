@@ -9,6 +9,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/file_owner.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/repositories/repository.h"
@@ -85,6 +86,9 @@ static void group_load(struct registry *r, struct repo_entry *e)
     const struct repo_settings *s = e->pub.settings;
 
     e->rules.group = group_resolve(r->worker->reader, &e->arena, e->pub.type, e->config);
+    /* A group that is down to one proxy keeps its records current, in case another one returns. */
+    e->rules.records_owners =
+        group_proxy_count(&e->rules.group) > 1 || file_owners_exist(r->worker->reader, e->pub.id);
     if (s->upload_to && json_has_text(s->members, s->upload_to))
         e->rules.upload_to = s->upload_to;
 }

@@ -38,6 +38,9 @@ void remote_failed(struct oci_call *c, enum err e, const struct why *why, const 
 {
     const struct repo *repo = repo_ref_get(worker_of(c->req)->registry, &c->repo);
     const char *full = arena_printf(&c->req->arena, "library/%s", c->image);
+    /* An allowlist needs the full name, so only the error for that name gives the right advice. */
+    bool meets_allowlist =
+        why_cause(why) == CAUSE_NOT_APPROVED || why_cause(&c->short_why) == CAUSE_NOT_APPROVED;
 
     if (repo && !strchr(c->image, '/') && may_help(c, repo, e, full)) {
         c->short_image = c->image;
@@ -47,7 +50,7 @@ void remote_failed(struct oci_call *c, enum err e, const struct why *why, const 
         again(c, repo);
     } else if (repo && again == remote_manifest && err_is_outage(e) && push_probe_answer(c, repo)) {
         return;
-    } else if (c->short_image && (e == ERR_NOT_FOUND || e == ERR_UPSTREAM_REFUSED)) {
+    } else if (c->short_image && !meets_allowlist && (e == ERR_NOT_FOUND || e == ERR_UPSTREAM_REFUSED)) {
         oci_fail_as(c->req, c->short_err, &c->short_why, missing);
     } else {
         oci_fail_as(c->req, e, why, missing);

@@ -11,6 +11,7 @@
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/parse/span.h"
+#include "pantera/registry/denied.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/task.h"
 #include "src/formats/common/audit/audit.h"
@@ -88,7 +89,8 @@ static void on_metadata(struct http_request *req, enum err e, const struct why *
     const char *name = audit->found->names[audit->next++];
     struct span list = { 0 }, metadata;
 
-    if (e != OK && (e != ERR_NOT_FOUND || why_cause(why) == CAUSE_MEMBER_SILENT))
+    if (e != OK &&
+        (e != ERR_NOT_FOUND || why_cause(why) == CAUSE_MEMBER_SILENT || why_cause(why) == CAUSE_NOT_APPROVED))
         audit_merger_add_failure(audit->merger);
     if (e != OK && e != ERR_NOT_FOUND && e != ERR_FORBIDDEN)
         audit->gather_err = e;
@@ -144,7 +146,7 @@ static const char *form_write(struct http_request *req, const struct audit_looku
 
     for (unsigned i = 0, sent = 0; i < found->count; i++)
         if (!found->private[i] &&
-            registry_asks_upstream(worker_of(req)->registry, a, proxy, found->names[i], NULL))
+            registry_may_reveal_name(worker_of(req)->registry, a, proxy, found->names[i], NULL))
             strbuf_printf(&form, "%spackages%%5B%u%%5D=%s", form.length ? "&" : "", sent++,
                           percent_encode(a, found->names[i], false));
     return form.text;

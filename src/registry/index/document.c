@@ -313,6 +313,8 @@ static void gather_key(struct gather *g)
     buf_u8(&b, g->done != NULL);
     if (g->records_owners) /* A new record confirms the present answer, but forgetting one changes it. */
         buf_u64(&b, gen_get(GEN_PURGE, (uint64_t)g->repo_id));
+    if (g->records_owners && !d->kind->catalog) /* So do those from a time with other members. */
+        buf_u64(&b, gen_get(GEN_REPO, 0));
     for (unsigned i = 0; i < g->members.count; i++) /* A member without the index can still own a file. */
         buf_u64(&b, (uint64_t)g->members.list[i].id);
     for (unsigned i = 0; i < g->count; i++) {

@@ -16,21 +16,19 @@
 /* Each request for a result checks that these copies still exist. Deleting a further one takes effect when
  * the index next changes. */
 enum { DECIDING_COPIES_MAX = 32 };
+enum { SURVEY_BYTES_MAX = 1 << 20 }; /* of an index without entries */
 
 struct copy {
     const char *path;
     const char *recorded_version; /* NULL: the file is only stored */
     struct version_owner owner;
-    bool owner_has_index;
+    bool is_listed_by_owner; /* owners_survey finds out */
     bool hides_entry;
 };
 
 struct entry_owners {
-    struct merging_group group; /* the sandbox gets only its type */
-    struct member_state {
-        bool has_index;
-        struct offers *offers;
-    } * states;                   /* for each of its members */
+    struct merging_group group;   /* the sandbox gets only its type */
+    struct offers **offers;       /* for each of its members, once needed */
     struct meta_reader *reader;   /* while copies are loaded */
     struct group_member *members; /* up to the last one that has an index; the sandbox gets only their ids */
     unsigned member_count;
@@ -44,6 +42,7 @@ struct entry_owners {
     json_t *version_at;          /* recorded version → index in `copies` */
     struct version_owner *listed;
     unsigned listed_count;
+    bool is_surveying;
 };
 
 /* --- in the server --- */
@@ -62,9 +61,9 @@ static bool member_offers(struct entry_owners *o, unsigned position, const char 
 
     if (!o->needs_catalog)
         return true;
-    if (!o->states[position].offers)
-        o->states[position].offers = offers_new(o->arena, member->name);
-    return offers_name(o->states[position].offers, o->reader, member->id, &file);
+    if (!o->offers[position])
+        o->offers[position] = offers_new(o->arena, member->name);
+    return offers_name(o->offers[position], o->reader, member->id, &file);
 }
 
 static void record_add(const struct owned_file *file, void *owners)
@@ -75,8 +74,7 @@ static void record_add(const struct owned_file *file, void *owners)
     if (position < o->group.members.count && member_offers(o, position, file->path, file->package))
         copy_add(o, (struct copy){ .path = arena_strdup(o->arena, file->path),
                                    .recorded_version = arena_strdup(o->arena, file->version),
-                                   .owner = { true, position, file->owner.digests },
-                                   .owner_has_index = o->states[position].has_index });
+                                   .owner = { true, position, file->owner.digests } });
 }
 
 static void copies_load(struct entry_owners *o, struct meta_reader *r, struct arena *a, const char *package)
@@ -105,9 +103,7 @@ struct entry_owners *owners_new(struct meta_reader *r, struct arena *a, const st
                               .members = group->members.list,
                               .member_count = sources[count - 1]->pub.position + 1 };
 
-    o.states = arena_alloc(a, group->members.count * sizeof *o.states);
-    for (unsigned i = 0; i < count; i++)
-        o.states[sources[i]->pub.position].has_index = true;
+    o.offers = (struct offers **)arena_alloc(a, group->members.count * sizeof(struct offers *));
     o.needs_catalog = d->kind->catalog && d->kind->recalls && group->records_owners;
     if (d->package && !d->kind->catalog)
         copies_load(&o, r, a, d->package);
@@ -217,7 +213,7 @@ static bool claim_against_copy(struct copy *copy, const struct document_source *
     if (!is_later && !is_overtaken)
         return true;
     if (!digests || !(digests->kinds & copy->owner.digests.kinds))
-        return is_later || !copy->owner_has_index;
+        return is_later || !copy->is_listed_by_owner;
     bool differs = digests_differ(digests, &copy->owner.digests);
     copy->hides_entry |= differs;
     return !differs;
@@ -240,6 +236,12 @@ bool entry_claim(struct entry_owners *owners, const struct document_source *sour
 {
     unsigned position = source->position;
 
+    if (owners && owners->is_surveying) {
+        struct copy *copy = copy_of_entry(owners, entry);
+        if (copy && copy->owner.position == position)
+            copy->is_listed_by_owner = true;
+        return false;
+    }
     if (!owners || may_list(owners, source, *entry))
         return true;
     if (owners->held->length < HELD_BYTES)
@@ -247,6 +249,43 @@ bool entry_claim(struct entry_owners *owners, const struct document_source *sour
                       HELD_BY_OWNER, entry->package ? entry->package : "", entry->package ? " " : "",
                       entry->version);
     return false;
+}
+
+static bool has_recorded_file(const struct entry_owners *o, unsigned position)
+{
+    for (unsigned i = 0; i < o->copy_count; i++)
+        if (o->copies[i].recorded_version && o->copies[i].owner.position == position)
+            return true;
+    return false;
+}
+
+/* Only the format can read an index, so this lets it merge that one source, and rejects every entry. */
+static void source_survey(struct document_request q, struct document_source source)
+{
+    struct document_answer answer = { 0 };
+    struct buf discarded;
+    struct why why;
+
+    q.spool = NULL;
+    source.policy = NULL;
+    source.recall = NULL;
+    buf_init(&discarded, SURVEY_BYTES_MAX);
+    q.owners->is_surveying = true;
+    (void)q.kind->compose(&q, &source, 1, &discarded, &answer, &why);
+    q.owners->is_surveying = false;
+    buf_free(&discarded);
+}
+
+/* Catalogs are too large to read twice, and have digests, which decide instead. */
+void owners_survey(const struct document_request *q, const struct document_source *sources, unsigned count)
+{
+    bool has_earlier_proxy = false;
+
+    for (unsigned i = 0; q->owners && !q->kind->catalog && i < count; i++) {
+        if (has_earlier_proxy && has_recorded_file(q->owners, sources[i].position))
+            source_survey(*q, sources[i]);
+        has_earlier_proxy |= sources[i].proxied;
+    }
 }
 
 void owners_parcel(struct parcel *p, struct entry_owners **owners)
@@ -263,7 +302,6 @@ void owners_parcel(struct parcel *p, struct entry_owners **owners)
         struct copy *copy = &o->copies[i];
         parcel_text(p, &copy->path);
         parcel_text_or_null(p, &copy->recorded_version);
-        parcel_bool(p, &copy->owner_has_index);
         parcel_bool(p, &copy->owner.is_known);
         PARCEL_NUMBER(p, copy->owner.position);
         parcel_digests(p, &copy->owner.digests);

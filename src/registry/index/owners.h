@@ -29,6 +29,9 @@ void owners_end(const struct entry_owners *owners, struct arena *a, struct decid
 
 /* Entries that are left out get a line in `held` (explanation.held). */
 void owners_begin(const struct document_request *q, struct strbuf *held);
+/* After owners_begin: notes which entries their recorded owners still list, because the merge reads earlier
+ * members first. */
+void owners_survey(const struct document_request *q, const struct document_source *sources, unsigned count);
 void owners_parcel(struct parcel *p, struct entry_owners **owners);
 void owners_results_parcel(struct parcel *p, struct entry_owners *owners);
 

@@ -260,6 +260,7 @@ static enum err compose_run(void *call, struct why *why)
     struct policy_witness witness = { .held = strbuf_in(q->arena) };
     policy_witness_set(&witness);
     owners_begin(q, &witness.held);
+    owners_survey(q, c->inputs.sources, c->inputs.count);
     for (unsigned i = 0; i < c->inputs.count; i++)
         recall_begin(&c->inputs.sources[i], q->kind, q->arena);
     enum err e = q->kind->compose(q, c->inputs.sources, c->inputs.count, &c->out, &c->answer, why);

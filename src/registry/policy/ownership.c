@@ -216,10 +216,13 @@ static bool is_neighbours(struct neighbours *n, const char *package, const char 
     return is_hosted(n->r, n->a, &n->hosted, package, name, NULL);
 }
 
-static bool has_proxy(const struct members *m)
+/* An allowlist does not count here, because an audit must also cover the packages that it keeps out. */
+static bool any_proxy_may_learn(struct neighbours *n, const struct repo *repo, const char *package)
 {
-    for (unsigned i = 0; i < m->count; i++)
-        if (m->list[i].proxy)
+    if (repository_kind(repo) == REPO_GROUP && !registry_asks_upstream(n->r, n->a, repo, package, NULL))
+        return false;
+    for (const struct repo **proxy = registry_members(n->r, n->a, repo, REPO_PROXY); *proxy; proxy++)
+        if (registry_may_reveal_name(n->r, n->a, *proxy, package, NULL))
             return true;
     return false;
 }
@@ -227,10 +230,8 @@ static bool has_proxy(const struct members *m)
 static bool is_private(struct neighbours *n, const struct repo *repo, const char *package)
 {
     const char *name = package_key(n->a, repo->type, package);
-    struct members members;
 
-    members_of(n->r, n->a, repo, package, NULL, &members);
-    if (!has_proxy(&members))
+    if (!any_proxy_may_learn(n, repo, package))
         return true;
     if (group_name_rule(registry_group(repo), name) == NAME_OPEN || !is_neighbours(n, package, name))
         return false;

@@ -245,7 +245,7 @@ bool serve_defer(struct serve *s)
 }
 
 /* Does the policy refuse the file, whatever upstream may send? A file outside of packages is its own package
- * (block.c). */
+ * (block.c). A row of the cooldown also shows that the proxy has the version, which this notes. */
 static bool serve_blocked(struct serve *s, const struct repo *repo)
 {
     bool versioned = s->want.package && s->want.version;
@@ -331,7 +331,8 @@ static void turn_end(struct serve *s)
     serve_pass_over(s, TURN_OVER);
 }
 
-/* The current member has no copy. False: it is the next member's turn. */
+/* The current member has no copy. False: it is the next member's turn. True: a later step calls serve_members
+ * again if this member gives no file. */
 static bool serve_upstream(struct serve *s, const struct repo *proxy)
 {
     struct candidate *c = &s->candidates[s->at];

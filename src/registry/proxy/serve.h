@@ -21,7 +21,7 @@ enum turn {
     TURN_OPEN,
     TURN_OVER,
     TURN_IF_UNOWNED,   /* Its index lacks the file. It gets the last pass, unless the file has an owner. */
-    TURN_AFTER_OTHERS, /* Its upstream is silent. It gets the last pass. */
+    TURN_AFTER_OTHERS, /* Its upstream is silent, or the version's owner goes first. It gets the last pass. */
 };
 
 struct candidate { /* what the download has learned about one member */

@@ -18,39 +18,64 @@ bool serve_claim(struct serve *s, const struct digest_values *digests)
 
 /* --- files that the group has served --- */
 
-static bool is_stored_before(const struct serve *s, unsigned position)
+/* An earlier member keeps its place if it is there for this name, or has a copy, which the group may have
+ * served before it kept records. */
+static bool may_overtake(const struct serve *s, unsigned position)
 {
-    for (unsigned i = 0; i < position; i++)
-        if (member_has_file(s->worker->registry, &s->members.list[i], s->want.path))
-            return true;
-    return false;
+    struct registry *r = s->worker->registry;
+
+    for (const struct group_member *m = s->members.list; m < s->members.list + position; m++)
+        if (member_has_file(r, m, s->want.path) ||
+            member_is_responsible(&s->req->arena, member_repo(r, m), s->want.package))
+            return false;
+    return true;
+}
+
+/* A new file of a served version, such as the jar of a POM, is requested from the same proxy first. If that
+ * gives no file, the group's order applies. */
+static void release_owner_prefer(struct serve *s, const struct repo *group)
+{
+    const struct served_file file = serve_file(s);
+    struct version_owner owner =
+        owner_of_release(s->worker->registry, &s->req->arena, group, &s->members, &file);
+    bool overtakes = false;
+
+    if (!owner.is_known)
+        return;
+    s->candidates[owner.position].has_version = true;
+    if (!may_overtake(s, owner.position))
+        return;
+    for (unsigned i = 0; i < s->members.count; i++) {
+        overtakes |= i < owner.position && s->members.list[i].proxy;
+        if (overtakes && i != owner.position)
+            s->candidates[i].turn = TURN_AFTER_OTHERS;
+    }
 }
 
 void serve_recall_owner(struct serve *s, const struct repo *repo)
 {
     struct registry *r = s->worker->registry;
+    struct arena *a = &s->req->arena;
     const struct file_want *want = &s->want;
-    const struct served_file file = serve_file(s);
 
     if (!group_records_owners(repo) || want->expected.kinds || want->owned_by_package)
         return;
-    s->records_owner = !want->accompanies && !want->hidden && want->change != FILE_EXPIRES;
-    struct version_owner owner =
-        owner_of_path(r, repo, &s->members, want->accompanies ? want->accompanies : want->path);
+    const char *path = want->accompanies ? want->accompanies : want->path;
+    struct version_owner owner = owner_of_path(r, repo, &s->members, path);
     if (owner.is_known && want->named_by_index) /* The members were chosen without the package's name. */
-        owner.is_known = !member_denies(r, &s->req->arena, &s->members.list[owner.position], want->package);
-    s->has_record = owner.is_known && !want->accompanies;
-    /* Where no index lists each file, a jar follows its POM. But the group may have served an earlier
-     * member's copy before it kept records. */
-    if (!owner.is_known && want->index_optional && want->package && want->version) {
-        owner = owner_of_release(r, &s->req->arena, repo, &s->members, &file);
-        owner.is_known = owner.is_known && !is_stored_before(s, owner.position);
-    }
+        owner.is_known = !member_denies(r, a, &s->members.list[owner.position], want->package);
     owner_put_first(s->req, &s->members, &owner);
-    if (s->has_record)
-        s->owner = owner;
-    else if (owner.is_known)
+
+    if (owner.is_known && want->accompanies) {
         s->candidates[owner.position].has_version = true;
+    } else if (owner.is_known) {
+        s->owner = owner;
+        s->has_record = true;
+    } else if (want->change != FILE_EXPIRES && file_identify(a, repo->type, path).kind != FILE_CHANGING) {
+        s->records_owner = !want->accompanies && !want->hidden;
+        if (want->index_optional && want->package && want->version) /* No index lists each file. */
+            release_owner_prefer(s, repo);
+    }
 }
 
 /* A member that only stands in with the same digest may have other bytes for the version's next file. */

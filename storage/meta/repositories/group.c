@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/settings.h"
@@ -38,6 +39,16 @@ static void patterns_add(struct group_walk *w, struct group_texts *patterns, con
                       pattern_read(w->arena, w->type, PATTERN_OF_GROUP,
                                    arena_strdup(w->arena, json_string_value(pattern)))
                           .key);
+}
+
+/* The list of a Maven group's plugins has the group's own name, so "org.acme.*" must include "org.acme". */
+static void stems_add(struct group_walk *w, struct group_texts *patterns)
+{
+    for (unsigned i = 0, count = patterns->count; i < count; i++) {
+        const char *stem = text_without_suffix(w->arena, patterns->list[i], ".*");
+        if (stem && type_rules(w->type)->has_namesakes)
+            texts_add(w->arena, patterns, stem);
+    }
 }
 
 static void group_enter(struct group_walk *w, const struct repo_settings *settings)
@@ -94,6 +105,7 @@ static struct group group_walk(struct txn *rows, struct arena *a, const char *ty
 
     patterns_add(&w, &w.group.allowed, settings->allow_upstream);
     patterns_add(&w, &w.group.only, settings->only_upstream);
+    stems_add(&w, &w.group.only);
     group_enter(&w, settings);
     while (json_array_size(w.waiting)) {
         size_t top = json_array_size(w.waiting) - 1;

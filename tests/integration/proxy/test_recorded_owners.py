@@ -84,7 +84,44 @@ def test_a_change_of_members_says_what_it_does(make_node, upstreams):
     assert group.supplier(".pom") == "first"
     assert "from a removed proxy" in group.set_members("second")
     assert group.supplier(".pom") == "second"
-    assert "no recorded owners" in group.set_members("first", "second")
+    group.wait_for_owner("second")
+    group.set_members("first", "second")
+    assert group.supplier(".pom") == "second"
+
+
+@pytest.fixture(name="served")
+def served_fixture(make_node, upstreams):
+    """A group that has served the POM from its second member."""
+    group = Group(make_node().admin(), upstreams)
+    group.publish("second", ".pom", ".xml")
+    assert group.supplier(".pom") == "second"
+    group.wait_for_owner("second")
+    return group
+
+
+def test_an_earlier_member_supplies_a_further_file_while_the_owner_fails(served, upstreams):
+    served.publish("first", "-extra.xml")
+    upstreams["second"].every = upstreams["second"].status(503)
+    assert served.supplier("-extra.xml") == "first"
+
+
+def test_a_limited_proxy_stays_ahead_of_the_owner_and_serves_its_plugin_list(served, upstreams):
+    served.publish("first", ".xml")
+    saved = served.admin.must("PATCH", "/repositories/first", {"repo": {"only_upstream": ["org.demo:*"]}})
+    assert "package free" in saved["warnings"][0]
+    assert served.supplier(".xml") == "first"
+    plugins = b"<plugins><plugin><prefix>p</prefix><artifactId>p</artifactId></plugin></plugins>"
+    upstreams["first"].files["org/demo/maven-metadata.xml"] = b"<metadata>%s</metadata>" % plugins
+    assert served.admin.repo("GET", "/first/org/demo/maven-metadata.xml").status == 200
+    assert b"approved" not in served.admin.repo("GET", "/all/org/typo/a/1/a-1.pom").body
+
+
+def test_a_version_stays_listed_when_it_moves_to_an_earlier_member(served, upstreams):
+    path = "org/demo/lib/maven-metadata.xml"
+    for member, version in ("first", "1.0"), ("second", "2.0"):
+        versions = f"<versioning><versions><version>{version}</version></versions></versioning>"
+        upstreams[member].files[path] = f"<metadata>{versions}</metadata>".encode()
+    assert b"<version>1.0<" in served.admin.get(f"/all/{path}").body
 
 
 def test_files_from_before_the_upgrade_keep_their_members(make_node, upstreams):

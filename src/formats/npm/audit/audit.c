@@ -14,6 +14,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/work.h"
+#include "pantera/registry/denied.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/task.h"
@@ -263,7 +264,7 @@ static void denied_mark(const struct audit *a, const struct audit_proxy *proxy, 
 
     arena_init(&scratch);
     for (unsigned i = from; i < a->judged; i++)
-        proxy->denied[i] = !repo || !registry_asks_upstream(r, &scratch, repo, a->name[i], NULL);
+        proxy->denied[i] = !repo || !registry_may_reveal_name(r, &scratch, repo, a->name[i], NULL);
     arena_release(&scratch);
 }
 

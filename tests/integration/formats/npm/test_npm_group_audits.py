@@ -82,6 +82,14 @@ def test_each_upstream_learns_only_its_own_names(bench, path):
     assert sorted(sent) == [["@corp/ui"], ["lib"], ["lib"]]
 
 
+def test_an_allowlist_hides_no_package_from_an_audit(bench):
+    bench.offer(f"public/{BULK}", report(BULK, "lib"))
+    public = bench.proxy("npm", "/public", only_upstream=["other"])
+    for repo in public, bench.repository("npm-group", members=[public]):
+        assert b"Flaw in lib" in audit(bench, repo, BULK).body
+        assert b'"lib"' in bench.up.bodies.pop()
+
+
 def test_a_group_has_the_keys_of_all_upstreams(bench):
     a, b = {"keyid": "SHA256:a", "expires": None}, {"keyid": "SHA256:b", "expires": None}
     bench.offer(f"vendor/{KEYS}", {"keys": [a]})
