@@ -17,6 +17,7 @@
 #include "pantera/meta/advisories/reported.h"
 #include "pantera/meta/advisories/age.h"
 #include "pantera/registry/pull_gate.h"
+#include "pantera/registry/recorded_owner.h"
 #include "pantera/registry/targets.h"
 
 struct node node;
@@ -265,7 +266,7 @@ STAND_IN(enum fetcher, registry_fetcher, struct worker *w, const struct repo *pr
     return FETCHER_NONE;
 }
 
-STAND_IN(bool, registry_asks_every_upstream, struct registry *r, struct arena *a, const struct repo *repo,
+STAND_IN(bool, registry_may_reveal_name, struct registry *r, struct arena *a, const struct repo *repo,
          const char *package, package_owns *owns)
 {
     return true;
@@ -338,6 +339,15 @@ STAND_IN(const char *, registry_target_history, struct worker *w, struct arena *
          const struct document *d)
 {
     return NULL;
+}
+
+STAND_IN(void, registry_target_served, struct http_request *req, const struct repo *repo, const char *path)
+{
+}
+
+STAND_IN(void, owner_record, struct http_request *req, const struct repo_ref *repo, const struct repo *member,
+         const struct served_file *file)
+{
 }
 
 /* Asks for the date of an image, and then allows the image. */
