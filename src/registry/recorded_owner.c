@@ -55,19 +55,67 @@ struct version_owner owner_of_path(struct registry *r, const struct repo *group,
     return (struct version_owner){ position < members->count, position, row.digests };
 }
 
+static struct owned_release release_of(struct arena *a, const struct repo *group,
+                                       const struct served_file *file)
+{
+    struct file_identity identity = file_identify(a, group->type, file->path);
+
+    return (struct owned_release){ .package = file->package ? package_key(a, group->type, file->package) : "",
+                                   .version = file->version ? version_key(a, group->type, file->version) : "",
+                                   .path_prefix = identity.build ? identity.release_prefix : "" };
+}
+
+/* A client can ask for a jar before the row of its POM is written, so the node also remembers that owner. */
+struct unwritten_owner {
+    int64_t member_id;
+    uint64_t purge_stamp;
+};
+
+/* No path begins with a slash. */
+static struct cache_key unwritten_key(struct arena *a, int64_t group_id, const struct owned_release *release)
+{
+    return cache_key_of_text(
+        group_id, arena_printf(a, "/%s %s %s", release->package, release->version, release->path_prefix));
+}
+
+/* The member's id, or 0. */
+static int64_t unwritten_owner_get(struct cache_key key)
+{
+    struct unwritten_owner owner;
+
+    if (!shared_cache_get(CACHE_FILE_OWNERS, key, &owner, sizeof owner))
+        return 0;
+    return owner.purge_stamp == gen_get(GEN_PURGE, (uint64_t)key.number) ? owner.member_id : 0;
+}
+
+static void unwritten_owner_note(struct cache_key key, int64_t member_id)
+{
+    const struct unwritten_owner owner = { member_id, gen_get(GEN_PURGE, (uint64_t)key.number) };
+
+    if (unwritten_owner_get(key) == 0)
+        shared_cache_put(CACHE_FILE_OWNERS, key, &owner, sizeof owner);
+}
+
+/* members->count: no member has a row. */
+static unsigned release_owner_position(struct registry *r, int64_t group_id, const struct members *members,
+                                       const struct owned_release *release)
+{
+    for (unsigned i = 0; i < members->count; i++)
+        if (members->list[i].proxy &&
+            member_owns_release(r->worker->reader, group_id, members->list[i].id, release))
+            return i;
+    return members->count;
+}
+
 struct version_owner owner_of_release(struct registry *r, struct arena *a, const struct repo *group,
                                       const struct members *members, const struct served_file *file)
 {
-    struct file_identity identity = file_identify(a, group->type, file->path);
-    const struct owned_release release = { .package = package_key(a, group->type, file->package),
-                                           .version = version_key(a, group->type, file->version),
-                                           .path_prefix = identity.build ? identity.release_prefix : "" };
+    const struct owned_release release = release_of(a, group, file);
+    unsigned position = release_owner_position(r, group->id, members, &release);
 
-    for (unsigned i = 0; i < members->count; i++)
-        if (members->list[i].proxy &&
-            member_owns_release(r->worker->reader, group->id, members->list[i].id, &release))
-            return (struct version_owner){ .is_known = true, .position = i };
-    return (struct version_owner){ 0 };
+    if (position == members->count)
+        position = members_position(members, unwritten_owner_get(unwritten_key(a, group->id, &release)));
+    return (struct version_owner){ .is_known = position < members->count, .position = position };
 }
 
 const struct repo *owner_of_version(struct registry *r, struct arena *a, const struct repo *repo,
@@ -79,8 +127,9 @@ const struct repo *owner_of_version(struct registry *r, struct arena *a, const s
     if (!group_records_owners(repo))
         return NULL;
     members_of(r, a, repo, package, NULL, &members);
-    struct version_owner owner = owner_of_release(r, a, repo, &members, &any_file);
-    return owner.is_known ? member_repo(r, &members.list[owner.position]) : NULL;
+    const struct owned_release release = release_of(a, repo, &any_file);
+    unsigned position = release_owner_position(r, repo->id, &members, &release);
+    return position < members.count ? member_repo(r, &members.list[position]) : NULL;
 }
 
 void owner_put_first(struct http_request *req, struct members *members, struct version_owner *owner)
@@ -157,17 +206,18 @@ void owner_record(struct http_request *req, const struct repo_ref *repo, const s
     if (known.row.member_id == member->id ||
         group_asks(w->registry, a, group, known.row.member_id, file->package))
         return;
-    if (clock_mono_ms() < known.retry_at_ms || write_count >= WRITES_MAX || w->registry->closing ||
-        !meta_op_available(w->reader, "owner.record"))
+    if (clock_mono_ms() < known.retry_at_ms)
         return;
     known.retry_at_ms = clock_mono_ms() + RETRY_MS;
     shared_cache_put(CACHE_FILE_OWNERS, cache_key_of_text(group->id, file->path), &known, sizeof known);
 
-    const char *package = file->package ? package_key(a, group->type, file->package) : "";
-    const char *version = file->version ? version_key(a, group->type, file->version) : "";
+    const struct owned_release release = release_of(a, group, file);
+    unwritten_owner_note(unwritten_key(a, group->id, &release), member->id);
+    if (write_count >= WRITES_MAX || w->registry->closing || !meta_op_available(w->reader, "owner.record"))
+        return;
     json_t *args = json_pack("{s:I, s:s, s:I, s:s, s:s, s:I}", "repo_id", (json_int_t)group->id, "path",
-                             file->path, "member_id", (json_int_t)member->id, "package", package, "version",
-                             version, "replaces", (json_int_t)known.row.member_id);
+                             file->path, "member_id", (json_int_t)member->id, "package", release.package,
+                             "version", release.version, "replaces", (json_int_t)known.row.member_id);
     if (args)
         record_propose(w, args);
 }

@@ -33,7 +33,7 @@ struct candidate { /* what the download has learned about one member */
     bool sized;       /* Upstream was asked for the length, and that did not answer the HEAD. */
     bool is_absent;   /* Its answer to this request was "not there". */
     bool has_package; /* by file_facts.presence */
-    bool has_version; /* It has served another file of the version, or has had it in cooldown. */
+    bool has_version; /* It owns the accompanied file, or has had the version in cooldown. */
     bool is_unproven; /* Its file must be compared with the owner's digests before the first byte is sent. */
     bool asked;       /* its index has given the rest */
     enum err err;     /* NOT_FOUND: no index names the file */

@@ -31,19 +31,25 @@ static bool may_overtake(const struct serve *s, unsigned position)
     return true;
 }
 
+/* Only where no index lists each file. */
+static struct version_owner release_owner(const struct serve *s)
+{
+    const struct repo *group = repo_ref_get(s->worker->registry, &s->repo);
+    const struct served_file file = serve_file(s);
+
+    if (!group || !s->records_owner || !s->want.index_optional || !file.package || !file.version)
+        return (struct version_owner){ 0 };
+    return owner_of_release(s->worker->registry, &s->req->arena, group, &s->members, &file);
+}
+
 /* A new file of a served version, such as the jar of a POM, is requested from the same proxy first. If that
  * gives no file, the group's order applies. */
-static void release_owner_prefer(struct serve *s, const struct repo *group)
+static void release_owner_prefer(struct serve *s)
 {
-    const struct served_file file = serve_file(s);
-    struct version_owner owner =
-        owner_of_release(s->worker->registry, &s->req->arena, group, &s->members, &file);
+    struct version_owner owner = release_owner(s);
     bool overtakes = false;
 
-    if (!owner.is_known)
-        return;
-    s->candidates[owner.position].has_version = true;
-    if (!may_overtake(s, owner.position))
+    if (!owner.is_known || !may_overtake(s, owner.position))
         return;
     for (unsigned i = 0; i < s->members.count; i++) {
         overtakes |= i < owner.position && s->members.list[i].proxy;
@@ -73,8 +79,7 @@ void serve_recall_owner(struct serve *s, const struct repo *repo)
         s->has_record = true;
     } else if (want->change != FILE_EXPIRES && file_identify(a, repo->type, path).kind != FILE_CHANGING) {
         s->records_owner = !want->accompanies && !want->hidden;
-        if (want->index_optional && want->package && want->version) /* No index lists each file. */
-            release_owner_prefer(s, repo);
+        release_owner_prefer(s);
     }
 }
 
@@ -141,14 +146,21 @@ bool serve_wants_build(const struct serve *s, const struct repo *proxy)
     return file_identify(&s->req->arena, proxy->type, s->want.path).build != NULL;
 }
 
+/* This reads the records again, because another node may just have written one. */
+static bool should_have_version(const struct serve *s, const struct repo *proxy)
+{
+    struct version_owner owner = release_owner(s);
+
+    return (owner.is_known && owner.position == s->at) || s->candidates[s->at].has_version ||
+           member_is_responsible(&s->req->arena, proxy, s->want.package);
+}
+
 static void settle_by_version(struct serve *s)
 {
     const struct repo *proxy = serve_member(s);
     bool may_have_file = proxy && absence_of(s, proxy) == ABSENCE_NONE;
-    bool has_version =
-        s->candidates[s->at].has_version || member_is_responsible(&s->req->arena, proxy, s->want.package);
 
-    if (may_have_file && has_version)
+    if (may_have_file && should_have_version(s, proxy))
         owner_settle(s, true, NULL);
     else if (may_have_file && s->want.version_list && !serve_wants_build(s, proxy))
         stored_index_read(s, proxy, s->want.version_list, on_version_list_read);
