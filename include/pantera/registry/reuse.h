@@ -13,12 +13,12 @@ bool registry_is_damaged(struct http_request *req, const struct repo *repo, cons
 
 /* `is_gone`: the file was deleted first. If the cluster cannot note the use, the file counts as present. */
 typedef void registry_reuse_cb(bool is_gone, void *arg);
-/* False: the file is missing, so there is nothing to wait for. True: calls `done` later,
+/* False: the file is missing, or the request is no use of it (download_is_use). True: calls `done` later,
  * unless the request ends first. */
 bool registry_reuse(struct http_request *req, const struct repo *repo, const char *path,
                     registry_reuse_cb *done, void *arg);
 /* The same for a file that the client would otherwise upload again: the file gets the date of a new upload.
- * False: the file is missing. */
+ * It returns false in the same cases. */
 bool registry_renew(struct http_request *req, const struct repo *repo, const char *path,
                     registry_reuse_cb *done, void *arg);
 /* The time by which a format may delete stored files that no client has come back for. Unlike the wall clock,

@@ -34,7 +34,7 @@ static void read_headers(struct exchange *exchange)
 /* Writes at most four headers. Copying or comparing a file must not count as a use of it. */
 static void our_headers_add(struct arena *a, const struct question *q, const char **next)
 {
-    if (!q->header || strcmp(q->header, SCAN_PURPOSE_HEADER) != 0)
+    if (!q->is_push_probe && (!q->header || strcmp(q->header, SCAN_PURPOSE_HEADER) != 0))
         *next++ = "Pantera-Purpose: export";
     if (q->published_ms)
         *next++ = arena_printf(a, "X-Pantera-Artifact-Created: %lld", (long long)q->published_ms);

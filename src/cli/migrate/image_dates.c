@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds out when a tag or a manifest was published, because retention needs to know which are the newest. The
  * source's own date comes first. The registry protocol has none, so the image's build date stands in. */
+#include <fnmatch.h>
+#include <string.h>
+
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "src/cli/migrate/images.h"
@@ -57,11 +60,24 @@ static int64_t manifest_built_ms(const struct image *image, const char *digest)
     return built_ms;
 }
 
+/* A digest, a commit ID or a version number is as old as its build. A tag like "prod" may have been put on an
+ * old image yesterday. */
+static bool names_one_build(const char *reference)
+{
+    enum { COMMIT_ID_MIN = 7 };
+
+    for (const char *at = reference; *at; at++)
+        if (strspn(at, "0123456789abcdef") >= COMMIT_ID_MIN)
+            return true;
+    return fnmatch("[0-9]*", reference + (*reference == 'v'), 0) == 0 ||
+           fnmatch("*[0-9].[0-9]*", reference, 0) == 0;
+}
+
 int64_t image_published_ms(const struct image *image, const char *reference, const char *digest)
 {
     int64_t published_ms = json_integer_value(json_object_get(image->dates, reference));
 
-    if (!published_ms)
+    if (!published_ms && names_one_build(reference))
         published_ms = manifest_built_ms(image, digest);
     return published_ms < clock_wall_ms() ? published_ms : 0;
 }

@@ -378,7 +378,59 @@ static bool layer_next(struct import_source *source, struct import_item *ret)
     return true;
 }
 
-static void layers_push(struct import *im, struct registry_end *to, const struct image *image)
+static const char *manifest_url_path(const struct image *image, const char *reference)
+{
+    return arena_printf(image->arena, "%s/manifests/%s", image->name,
+                        image_digest_valid(reference) ? reference
+                                                      : percent_encode(image->arena, reference, false));
+}
+
+static bool manifest_is_present(struct registry_end *to, const struct image *image, const char *reference,
+                                const char *digest, bool is_push_probe)
+{
+    struct answer got = registry_ask(to, image->arena, manifest_url_path(image, reference),
+                                     (struct question){ .method = "HEAD", .is_push_probe = is_push_probe });
+
+    return got.status == 200 && got.digest && strcmp(got.digest, digest) == 0;
+}
+
+static void needed_add(json_t *needed, const struct image *image, const char *digest)
+{
+    const json_t *known = json_object_get(image->manifests, digest);
+
+    if (json_object_get(needed, digest))
+        return;
+    json_object_set_new(needed, digest, json_true());
+    if (!known)
+        return;
+    json_t *manifest = json_loads(json_get_text(known, "text"), 0, NULL);
+    const struct oci_parts parts = oci_parts_of(manifest);
+    needed_add(needed, image, parts.config.digest);
+    for (size_t i = 0; i < parts.layers.count; i++)
+        needed_add(needed, image, oci_list_at(parts.layers, i).digest);
+    for (size_t i = 0; i < parts.members.count; i++)
+        needed_add(needed, image, oci_list_at(parts.members, i).digest);
+    json_decref(manifest);
+}
+
+/* Returns {digest: true} for the parts of the missing tags and manifests. A push probe keeps a part from
+ * being deleted during the copy, but it also counts as a use, so only these parts get one. */
+static const json_t *needed_find(const struct import *im, struct registry_end *to, const struct image *image)
+{
+    json_t *needed = json_in(image->arena, json_object()), *value;
+    const char *key;
+
+    json_object_foreach (image->tags, key, value)
+        if (!im->stop && !manifest_is_present(to, image, key, json_string_value(value), false))
+            needed_add(needed, image, json_string_value(value));
+    json_object_foreach (image->manifests, key, value)
+        if (!im->stop && !json_object_get(needed, key) && !manifest_is_present(to, image, key, key, false))
+            needed_add(needed, image, key);
+    return needed;
+}
+
+static void layers_push(struct import *im, struct registry_end *to, const struct image *image,
+                        const json_t *needed)
 {
     struct arena *a = image->arena;
     struct layer_source s = { .source = { .remote = !image->from->folder, .next = layer_next },
@@ -390,7 +442,9 @@ static void layers_push(struct import *im, struct registry_end *to, const struct
 
     json_object_foreach (image->blobs, digest, size) {
         const char *path = arena_printf(a, "%s/blobs/%s", image->name, digest);
-        if (registry_ask(to, a, path, (struct question){ .method = "HEAD" }).status == 200) {
+        const struct question probe = { .method = "HEAD",
+                                        .is_push_probe = json_object_get(needed, digest) != NULL };
+        if (registry_ask(to, a, path, probe).status == 200) {
             im->present++;
             continue;
         }
@@ -410,35 +464,33 @@ static bool is_undated_here(struct import *im, const struct image *image, const 
     const char *url =
         arena_printf(a, "/repositories/%s/artifact?path=%s", percent_encode(a, im->repo, false), path);
     struct answer got = api_ask(im->cli, a, "GET", url, NULL);
+    const json_t *file = answer_json(a, &got);
 
-    return json_flag_at(answer_json(a, &got), "undated");
+    return json_flag_at(file, "undated") && json_string_at(file, "origin");
 }
 
 static void manifest_push(struct import *im, struct registry_end *to, const struct image *image,
-                          const char *reference, const char *digest)
+                          const char *reference, const char *digest, bool is_needed)
 {
     struct arena *a = image->arena;
     const json_t *manifest = json_object_get(image->manifests, digest),
                  *text = json_object_get(manifest, "text");
     bool is_tag = !image_digest_valid(reference);
-    const char *path = arena_printf(a, "%s/manifests/%s", image->name,
-                                    is_tag ? percent_encode(a, reference, false) : reference);
     const char *shown = arena_printf(a, "%s%c%s", image->name, is_tag ? ':' : '@', reference);
 
     if (im->stop) {
         im->not_tried[IMPORT_FILES]++;
         return;
     }
-    struct answer got = registry_ask(to, a, path, (struct question){ .method = "HEAD" });
-    bool is_present = got.status == 200 && got.digest && strcmp(got.digest, digest) == 0;
+    bool is_present = manifest_is_present(to, image, reference, digest, is_needed);
     bool needs_date = !is_present || is_undated_here(im, image, reference);
     int64_t published_ms = needs_date ? image_published_ms(image, reference, digest) : 0;
     if (is_present && !published_ms) {
         im->present++;
         return;
     }
-    got = registry_ask(
-        to, a, path,
+    struct answer got = registry_ask(
+        to, a, manifest_url_path(image, reference),
         (struct question){ .method = "PUT",
                            .import = im,
                            .published_ms = published_ms,
@@ -466,9 +518,10 @@ void image_push(struct import *im, const struct image *image)
         cli_say("%s", text);
         im->failed++;
     }
-    layers_push(im, &to, image);
+    const json_t *needed = needed_find(im, &to, image);
+    layers_push(im, &to, image, needed);
     json_object_foreach (image->manifests, key, value)
-        manifest_push(im, &to, image, key, key);
+        manifest_push(im, &to, image, key, key, json_object_get(needed, key) != NULL);
     json_object_foreach (image->tags, key, value)
-        manifest_push(im, &to, image, key, json_string_value(value));
+        manifest_push(im, &to, image, key, json_string_value(value), false);
 }

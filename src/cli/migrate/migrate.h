@@ -68,6 +68,7 @@ struct question {
     const char *method, *url;           /* method NULL: GET */
     const char *authorization, *header; /* whole lines, or NULL */
     bool ours;                          /* to Pantera, with the session's token */
+    bool is_push_probe;                 /* A push will rely on the file, so Pantera must keep it. */
     const struct import *import;        /* the request is part of this import, or NULL */
     int64_t published_ms;               /* of the imported file; 0: unknown */
     const char *body;

@@ -6,6 +6,7 @@
 #include "pantera/registry/reuse.h"
 
 #include "pantera/meta/time.h"
+#include "pantera/registry/download_recorder.h"
 #include "pantera/registry/mend.h"
 #include "pantera/registry/parts.h"
 #include "pantera/worker.h"
@@ -61,7 +62,7 @@ bool registry_reuse(struct http_request *req, const struct repo *repo, const cha
     struct worker *w = worker_of(req);
     struct artifact_row row;
 
-    if (artifact_get(w->reader, &req->arena, repo->id, path, &row) != OK)
+    if (!download_is_use(req) || artifact_get(w->reader, &req->arena, repo->id, path, &row) != OK)
         return false;
     use_note(req, repo, path, false, done, arg);
     return true;
@@ -72,7 +73,8 @@ bool registry_renew(struct http_request *req, const struct repo *repo, const cha
 {
     struct artifact_row row;
 
-    if (artifact_get(worker_of(req)->reader, &req->arena, repo->id, path, &row) != OK)
+    if (!download_is_use(req) ||
+        artifact_get(worker_of(req)->reader, &req->arena, repo->id, path, &row) != OK)
         return false;
     use_note(req, repo, path, true, done, arg);
     return true;

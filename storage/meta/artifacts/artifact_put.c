@@ -734,10 +734,10 @@ static enum err items_run(struct txn *t, const json_t *args, json_t **ret_result
     return e;
 }
 
-/* The import was done before, so the new bytes become garbage. */
-static enum err commit_already(struct txn *t, const json_t *items, json_t **ret_result, struct why *why)
+/* The files were imported before, so the new bytes become garbage. */
+static enum err uploads_abandon(struct txn *t, const json_t *items, struct why *why)
 {
-    json_t *keys = json_array(), *abandon = json_pack("{s:o}", "keys", keys), *key;
+    json_t *keys = json_array(), *abandon = json_pack("{s:o}", "keys", keys), *key, *ignored = NULL;
     const json_t *item;
     enum err e;
     size_t i;
@@ -745,10 +745,9 @@ static enum err commit_already(struct txn *t, const json_t *items, json_t **ret_
     json_array_foreach ((json_t *)items, i, item)
         if ((key = json_object_get(item, "key")))
             json_array_append(keys, key);
-    e = op_upload_abandon(t, abandon, ret_result, why);
+    e = op_upload_abandon(t, abandon, &ignored, why);
     json_decref(abandon);
-    json_decref(*ret_result);
-    *ret_result = json_pack("{s:b}", "already", 1);
+    json_decref(ignored);
     return e;
 }
 
@@ -772,8 +771,12 @@ enum err op_artifact_commit(struct txn *t, const json_t *args, json_t **ret_resu
 
     if (import)
         e = import_begin(t, import, &done, why);
-    if (!e && done)
-        return commit_already(t, items, ret_result, why);
+    else if (!session && origin_dates_add(t, args))
+        return uploads_abandon(t, items, why);
+    if (!e && done) {
+        *ret_result = json_pack("{s:b}", "already", 1);
+        return uploads_abandon(t, items, why);
+    }
     if (!e && !repository_exists(t, arg_int(args, "repo_id", 0)))
         e = fail(why, ERR_NOT_FOUND, "the repository no longer exists");
     if (!e && session)

@@ -1,9 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tells imported files from those that were published here, and sets their original dates. */
+/* Tells imported files from those that were published here, and sets their original dates.
+ * A promoted copy of an undated import has the origin "": it has no date, but it was published here. */
 #include "storage/meta/artifacts/origin.h"
 
+#include <string.h>
+
 #include "pantera/base/json.h"
+#include "pantera/base/release.h"
 #include "pantera/meta/artifacts/import.h"
+#include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/time.h"
 #include "storage/meta/artifacts/objects.h"
 
@@ -11,7 +16,8 @@ const char *import_origin(struct meta_reader *r, struct arena *a, int64_t repo_i
 {
     if (!reader_has(r, ORIGIN_SCHEMA))
         return NULL;
-    return sql_text(r, a, "SELECT origin FROM artifact WHERE repo_id = ? AND path = ?", repo_id, path);
+    return sql_text(r, a, "SELECT nullif(origin, '') FROM artifact WHERE repo_id = ? AND path = ?", repo_id,
+                    path);
 }
 
 bool import_is_undated(struct meta_reader *r, int64_t repo_id, const char *path)
@@ -38,7 +44,7 @@ bool origin_protects(struct txn *t, int64_t repo_id, const char *path, struct fi
     /* The commands of 0.3.0 send no origin, but their idempotency keys show what they wrote. */
     return sql_exists(t,
                       "SELECT 1 FROM artifact a JOIN blob b ON b.id = a.blob_id "
-                      "WHERE a.repo_id = ?1 AND a.path = ?2 AND a.origin IS NULL AND NOT EXISTS ("
+                      "WHERE a.repo_id = ?1 AND a.path = ?2 AND ifnull(a.origin, '') = '' AND NOT EXISTS ("
                       "SELECT 1 FROM import_session s WHERE s.repo_id = ?1 AND s.path = ?2 "
                       "AND s.sha256 = b.sha256 AND instr(s.key, 'pantera-import-') AND s.had_origin IS NULL)",
                       repo_id, path);
@@ -58,6 +64,44 @@ void origin_write(struct txn *t, int64_t repo_id, const char *path, struct file_
         package_date_changed(t, repo_id, path);
 }
 
+static bool item_does(const json_t *item, const char *action)
+{
+    return strcmp(json_get_text(item, "do"), action) == 0;
+}
+
+static bool repeats_undated_import(struct txn *t, int64_t repo_id, const json_t *item)
+{
+    if (!item_does(item, "put") && !item_does(item, "link"))
+        return false;
+    return sql_exists(
+        t,
+        "SELECT 1 FROM artifact a JOIN blob b ON b.id = a.blob_id WHERE a.repo_id = ? "
+        "AND a.path = ? AND lower(hex(b.sha256)) = ? AND a.origin <> '' AND a.origin_ms IS NULL",
+        repo_id, json_get_text(item, "path"), json_get_text(item, "sha256"));
+}
+
+bool origin_dates_add(struct txn *t, const json_t *commit)
+{
+    const json_t *items = json_object_get(commit, "items"), *item;
+    int64_t repo_id = json_integer_value(json_object_get(commit, "repo_id"));
+    const struct file_origin origin = origin_parse(commit);
+    bool has_dated = false;
+    size_t i;
+
+    if (!origin.from || !origin.ms || !txn_has(t, ORIGIN_SCHEMA) || !repository_hosts_images(t, repo_id))
+        return false;
+    json_array_foreach (items, i, item)
+        if (!item_does(item, "expect") && !repeats_undated_import(t, repo_id, item))
+            return false;
+    json_array_foreach (items, i, item) {
+        if (item_does(item, "expect"))
+            continue;
+        origin_write(t, repo_id, json_get_text(item, "path"), origin);
+        has_dated = true;
+    }
+    return has_dated;
+}
+
 void file_date_set(struct txn *t, int64_t repo_id, const char *path, int64_t created_ms)
 {
     check(sql_do(t, "UPDATE artifact SET created_ms = ? WHERE repo_id = ? AND path = ?", "iis", created_ms,
@@ -74,6 +118,13 @@ enum err file_authorship_copy(struct txn *t, int64_t from_repo_id, const char *f
                "WHERE repo_id = ?1 AND path = ?2) WHERE repo_id = ?3 AND path = ?4 AND modified_ms >= ?5",
                "isisi", from_repo_id, from_path, repo_id, path, txn_date(t));
 
+    /* Older releases would take the copy for an import. */
+    if (e == OK && meta_reader_schema(txn_reader(t)) >= V0_8 &&
+        import_is_undated(txn_reader(t), from_repo_id, from_path))
+        e = sql_do(t,
+                   "UPDATE artifact SET origin = '' "
+                   "WHERE repo_id = ? AND path = ? AND modified_ms >= ? AND origin IS NULL",
+                   "isi", repo_id, path, txn_date(t));
     package_date_changed(t, repo_id, path);
     return e;
 }

@@ -28,6 +28,9 @@ enum err artifact_put_from(struct txn *t, const json_t *args, struct file_origin
 /* True if an import with this origin must leave the existing file alone. */
 bool origin_protects(struct txn *t, int64_t repo_id, const char *path, struct file_origin origin);
 void origin_write(struct txn *t, int64_t repo_id, const char *path, struct file_origin origin);
+/* If a commit only imports undated images again, now with a date, sets that date and returns true. The rest
+ * of the commit must not run then, because it would count as a change and a use. */
+bool origin_dates_add(struct txn *t, const json_t *commit);
 
 void file_date_set(struct txn *t, int64_t repo_id, const char *path, int64_t created_ms);
 /* Gives a copy the owner and the date of its original, if this operation has written the copy. */

@@ -9,6 +9,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/import.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/tag_history.h"
 #include "pantera/meta/repositories/format.h"
@@ -306,15 +307,22 @@ static bool any_tag_matches(const struct ranking *k, const struct retention_rule
     return false;
 }
 
+/* An image without a date can be the oldest, so it displaces none. */
 static void image_count(const struct ranking *k, const struct build *build, int64_t *newer_images)
 {
     for (unsigned i = 0; i < k->rules->count; i++) {
         const struct retention_rule *rule = &k->rules->rules[i];
         if (newer_images[i] < rule->keep_versions &&
             (any_tag_matches(k, rule, build->manifest, build->current_tags) ||
-             any_tag_matches(k, rule, build->manifest, build->deleted_tags)))
+             any_tag_matches(k, rule, build->manifest, build->deleted_tags)) &&
+            !import_is_undated(k->reader, k->rules->repo_id, build->manifest->path))
             newer_images[i]++;
     }
+}
+
+static int64_t pushed_ms(const struct retention_part *manifest)
+{
+    return manifest->original_ms ? manifest->original_ms : manifest->changed_ms;
 }
 
 static int newest_first(const void *left, const void *right)
@@ -324,8 +332,8 @@ static int newest_first(const void *left, const void *right)
 
     if (!a || !b)
         return !a - !b;
-    if (a->changed_ms != b->changed_ms)
-        return a->changed_ms < b->changed_ms ? 1 : -1;
+    if (pushed_ms(a) != pushed_ms(b))
+        return pushed_ms(a) < pushed_ms(b) ? 1 : -1;
     return strcmp(a->path, b->path);
 }
 
@@ -350,9 +358,11 @@ void retention_builds_evaluate(struct meta_reader *r, struct arena *a, const str
     history_add(&k);
     older_builds_add(&k);
     qsort(k.builds, count, sizeof *k.builds, newest_first);
+    const struct build *uncounted = k.builds;
     for (const struct build *build = k.builds; build < k.builds + count && build->manifest; build++) {
+        while (pushed_ms(uncounted->manifest) > pushed_ms(build->manifest))
+            image_count(&k, uncounted++, newer_images);
         if (build->manifest->rested && has_former_tags(build))
             build_evaluate(&k, build, newer_images);
-        image_count(&k, build, newer_images);
     }
 }

@@ -9,15 +9,15 @@ import pytest
 
 from download_record import downloads
 from drivers import FORMATS
-from oci import OCI_INDEX, OCI_MANIFEST, push_blob
+from oci import OCI_INDEX, OCI_MANIFEST, push_blob, sha
 from old_servers import Artifactory, Harbor, Nexus, Operator, index_of
 from retention_site import KINDS, running_site_fixture, site_fixture
 
 __all__ = ["running_site_fixture", "site_fixture"]
 PUSHED = "2014-02-24T17:20:36Z"  # the date of all files of the mocks
 BUILT = {"1.9": "2020-01-01T00:00:00Z", "1.10": "2020-02-01T00:00:00Z", "1.11": "2020-03-01T00:00:00Z"}
-NO_DATES = {"nix": "1970-01-01T00:00:01Z", "pack": "1980-01-01T00:00:01Z", "odd": 5,
-            "late": "2999-01-01T00:00:00Z"}
+NO_DATES = {"1-nix": "1970-01-01T00:00:01Z", "1-pack": "1980-01-01T00:00:01Z", "1-odd": 5,
+            "1-late": "2999-01-01T00:00:00Z"}
 
 
 @pytest.fixture(name="pantera")
@@ -84,9 +84,9 @@ def test_the_build_date_stands_in(site, pantera, tmp_path):
         dates = BUILT | NO_DATES
         digests = {tag: add_built_image(old, "old/app", tag, date) for tag, date in dates.items()}
         index = index_of((old.blobs[digests["1.9"]], "amd64"), (old.blobs[digests["1.10"]], "arm64"))
-        old.tags["old/app"]["both"] = old.store(index, OCI_INDEX)["digest"]
+        old.tags["old/app"]["sha-a3f9c21"] = old.store(index, OCI_INDEX)["digest"]
         migrate(site, pantera, "oci", old.url, image_names=["app"])
-    expected = BUILT | dict.fromkeys(NO_DATES) | {"both": BUILT["1.10"]}
+    expected = BUILT | dict.fromkeys(NO_DATES) | {"sha-a3f9c21": BUILT["1.10"]}
     assert tag_dates(site) == expected
 
     pantera("export", site.repo, "out")
@@ -129,6 +129,81 @@ def used_paths(site):
     site.client.close()
     query = "SELECT path FROM download WHERE repo_id = (SELECT id FROM repository WHERE name = ?)"
     return site.select(query, site.repo)
+
+
+@pytest.fixture(name="source")
+def source_fixture(site):
+    site.create("docker")
+    with contextlib.closing(Harbor()) as old:
+        for tag, date in BUILT.items():
+            add_built_image(old, "old/app", tag, date)
+        yield old
+
+
+def import_tags(site, source, dates_ms):
+    for data in source.blobs.values():
+        push_blob(site.client, f"{site.repo}/app", data)
+    for tag, date_ms in dates_ms.items():
+        assert import_tag(site, tag, source.blobs[source.tags["old/app"][tag]], date_ms) == 201
+
+
+def import_tag(site, tag, body, date_ms=None):
+    headers = {"Content-Type": OCI_MANIFEST, "X-Pantera-Artifact-Origin": "old"}
+    headers |= {"X-Pantera-Artifact-Created": str(date_ms)} if date_ms else {}
+    return site.client.repo("PUT", f"/v2/{site.repo}/app/manifests/{tag}", body, headers).status
+
+
+def going(site, rule):
+    return {row["version"] for row in site.preview(rule)["items"]}
+
+
+def test_a_moving_tag_is_not_as_old_as_its_image(site, pantera, source):
+    source.tags["old/app"]["prod"] = source.tags["old/app"]["1.9"]
+    migrate(site, pantera, "oci", source.url, image_names=["app"])
+    assert going(site, {"keep_versions": 2}) == {"1.9"}
+    assert going(site, {"older_than": "30d"}) == set(BUILT)
+    assert "0 created" in pantera("migrate", "run")
+
+
+def test_promoted_tags_stay_undated_but_are_no_imports(site, source):
+    order = ("1.10", "1.11", "1.9")
+    import_tags(site, source, dict.fromkeys(order))
+    staging, target = site.repo, site.create("docker")
+    for tag in order:
+        site.client.must("POST", f"/repositories/{staging}/copy",
+                         {"to": target, "package": "app", "version": tag})
+    assert not going(site, {"keep_versions": 1})
+    assert import_tag(site, "1.9", source.blobs[source.tags["old/app"]["1.10"]]) == 403
+
+
+@pytest.mark.parametrize("dates_ms, expected", [((3000, 2000, 1000), {"1.10", "1.9"}),
+                                                ((None,) * 3, set()), ((1000,) * 3, set())])
+def test_untagged_images_are_ranked_by_their_original_dates(site, source, dates_ms, expected):
+    with site.long_ago():
+        import_tags(site, source, dict(zip(reversed(BUILT), dates_ms, strict=True)))
+    for tag in BUILT:
+        assert site.client.repo("DELETE", f"/v2/{site.repo}/app/manifests/{tag}").status == 202
+    deleted = {row["version"] for row in site.preview({"keep_versions": 1})["items"]
+               if "/_manifests/" in row["path"]}
+    assert deleted == {source.tags["old/app"][tag] for tag in expected}
+
+
+def test_a_repeated_migration_uses_only_what_new_images_need(site, pantera, source):
+    with site.long_ago():
+        import_tags(site, source, dict.fromkeys(BUILT))
+    changes = "SELECT path, modified_ms FROM artifact"
+    before = site.select(changes)
+    migrate(site, pantera, "oci", source.url, image_names=["app"])
+    assert tag_dates(site) == BUILT
+    pantera("migrate", "run")
+    assert used_paths(site) == [] and site.select(changes) == before
+
+    layer = f"layer {BUILT['1.9']}".encode()
+    config = source.store(b'{"new": 1}', "application/vnd.oci.image.config.v1+json")
+    source.add_image("old/app", "2.0", layer, config=config)
+    del source.blobs[config["digest"]]  # The copy stops before its manifest.
+    pantera("migrate", "run", code=1)
+    assert used_paths(site) == [("app/_blobs/" + sha(layer).replace(":", "/"),)]
 
 
 def first_date_s(site):
