@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* GET /dashboard/space: the repositories and packages that use the most space, among the repositories that
- * the caller may read in full. Also the metrics of sizes and quotas. */
+/* GET /dashboard/space: the repositories, packages and folders that use the most space, among the
+ * repositories that the caller may read in full. Also the metrics of sizes and quotas. */
 #include "api/operate/space.h"
 
 #include <string.h>
@@ -11,11 +11,13 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/artifacts/package_usage.h"
+#include "pantera/meta/policy/file_name.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/store_usage.h"
 #include "pantera/registry/search_job.h"
 
 enum { TOP_DEFAULT = 20, TOP_MAX = 1000 };
+enum { FOLDER_ROWS_MAX = 1000000 }; /* for one request; no table has the sizes of folders */
 
 /* The limit is 90%. A full cache is normal, because a proxy evicts files instead of rejecting requests. */
 static bool is_nearly_full(const char *type, int64_t bytes, int64_t quota)
@@ -47,8 +49,10 @@ struct space_report {
     struct meta_reader *reader;
     const char *only; /* the name of one repository, or NULL */
     unsigned top;
-    json_t *repositories, *packages; /* largest first */
-    const struct search_repo *repo;  /* the one that is being read */
+    json_t *repositories, *packages, *folders; /* largest first */
+    int64_t folder_budget;
+    bool has_partial_folder;
+    const struct search_repo *repo; /* the one that is being read */
 };
 
 static int64_t occupied_bytes(const json_t *item)
@@ -87,6 +91,20 @@ static bool package_add(const char *name, int64_t bytes, void *report)
     return true;
 }
 
+static void folder_add(const char *name, int64_t bytes, bool is_partial, void *report)
+{
+    struct space_report *s = report;
+    size_t rank = rank_in(s->folders, bytes);
+
+    s->has_partial_folder = s->has_partial_folder || is_partial;
+    if (rank >= s->top)
+        return;
+    json_array_insert_new(
+        s->folders, rank,
+        json_pack("{s:s, s:s, s:I}", "name", name, "repository", s->repo->name, "size", (json_int_t)bytes));
+    json_array_remove(s->folders, s->top);
+}
+
 static void report_run(struct search_job *j, struct meta_reader *r)
 {
     struct space_report *s = j->arg;
@@ -101,6 +119,8 @@ static void report_run(struct search_job *j, struct meta_reader *r)
         json_array_insert_new(s->repositories, rank_in(s->repositories, occupied_bytes(item)), item);
         if (s->top > 0)
             packages_walk(r, s->repo->id, "", WALK_LARGEST_FIRST, package_add, s);
+        if (s->top > 0 && type_names_paths(s->repo->type))
+            folders_walk(r, s->repo->id, &s->folder_budget, folder_add, s);
     }
     if (s->only && json_array_size(s->repositories) == 0)
         j->err = fail(&j->why, ERR_NOT_FOUND,
@@ -110,7 +130,9 @@ static void report_run(struct search_job *j, struct meta_reader *r)
 static void report_done(struct search_job *j)
 {
     const struct space_report *s = j->arg;
-    json_t *body = json_pack("{s:O, s:O}", "repositories", s->repositories, "packages", s->packages);
+    json_t *body =
+        json_pack("{s:O, s:O, s:O, s:b}", "repositories", s->repositories, "packages", s->packages, "folders",
+                  s->folders, "folders_partial", s->has_partial_folder || s->folder_budget <= 0);
 
     if (!s->only && may(j->req->principal, PERM_ADMIN))
         json_object_set_new(body, "deleted_repositories_size",
@@ -130,7 +152,9 @@ void space_get(struct http_request *req)
     *s = (struct space_report){ .only = only && *only ? only : NULL,
                                 .top = query_number(a, req->query, "top", TOP_DEFAULT, TOP_MAX),
                                 .repositories = json_in(a, json_array()),
-                                .packages = json_in(a, json_array()) };
+                                .packages = json_in(a, json_array()),
+                                .folders = json_in(a, json_array()),
+                                .folder_budget = FOLDER_ROWS_MAX };
     search_job_start(j, req, report_run, report_done);
 }
 

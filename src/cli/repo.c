@@ -5,6 +5,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 #include "src/cli/cli.h"
 #include "src/cli/space.h"
 
@@ -100,6 +101,30 @@ int cli_repo_online(struct cli *cli, int argc, char **argv)
     return cli_do(cli, "PATCH", path_of(cli, argv[0]), json_pack("{s:{s:n}}", "repo", "offline"));
 }
 
+/* A search finds an image's manifest, and only the package's page knows the size with layers. */
+static void image_sizes_fetch(struct cli *cli, const json_t *hits)
+{
+    struct arena *a = &cli->arena;
+    int status = 200;
+
+    for (size_t i = 0; status != 0 && i < json_array_size(hits); i++) {
+        json_t *hit = json_array_get(hits, i);
+        const char *name = json_get_text(hit, "artifact_name"), *version = json_get_text(hit, "version");
+        const char *file = json_get_text(hit, "artifact_path");
+        bool is_image = strstr(file, "/_tags/") || strstr(file, "/_manifests/");
+        if (!is_image || !*name || !*version)
+            continue;
+        const char *path =
+            arena_printf(a, "%s/packages/%s?version=%s", path_of(cli, json_get_text(hit, "repo_name")),
+                         percent_encode(a, name, true), cli_escape(cli, version));
+        json_t *page = cli_call(cli, "GET", path, NULL, &status);
+        json_t *size = json_object_get(json_array_get(json_object_get(page, "versions"), 0), "size");
+        if (size)
+            json_object_set(hit, "size", size);
+        json_decref(page);
+    }
+}
+
 int cli_search(struct cli *cli, int argc, char **argv)
 {
     int code;
@@ -117,6 +142,7 @@ int cli_search(struct cli *cli, int argc, char **argv)
         cli_print_json(found);
     } else {
         json_t *items = json_object_get(found, "items");
+        image_sizes_fetch(cli, items);
         cli_table(items,
                   (const char *const[]){ "REPOSITORY:repo_name", "TYPE:repo_type", "PATH:artifact_path",
                                          "VERSION:version", "SIZE:size", "DESCRIPTION:description", NULL });
@@ -213,10 +239,16 @@ static int retention_files_show(struct cli *cli, json_t *versions)
 
 int cli_retention_show(struct cli *cli, int argc, char **argv)
 {
-    static const char *const columns[] = {
+    /* Scripts read these by position, and the reason is the rest of the line. */
+    static const char *const for_scripts[] = { "PACKAGE:package", "VERSION:version",
+                                               "PATH:path",       "SIZE:size",
+                                               "CHANGED:changed", "DOWNLOADED:downloaded",
+                                               "REASON:reason",   NULL };
+    static const char *const for_people[] = {
         "PACKAGE:package",       "VERSION:version",     "PATH:path",   "SIZE:size",     "CHANGED:changed",
         "DOWNLOADED:downloaded", "PUBLISHED:published", "FILES:files", "REASON:reason", NULL
     };
+    const char *const *columns = cli_at_terminal(cli) ? for_people : for_scripts;
     bool only_kept = cli_option(cli, "kept") != NULL;
     const char *rules = cli_option(cli, "rules");
     const char *path = arena_printf(&cli->arena, "%s/retention?kept=%s", path_of(cli, argv[0]),
@@ -306,7 +338,7 @@ static int files_request(struct cli *cli, const char *repo, const char *action, 
     }
     cli->result = json_in(&cli->arena, json_pack("{s:I}", "files", files));
     if (!cli->json)
-        printf("%lld files %s\n", files, done);
+        printf("%lld file%s %s\n", files, files == 1 ? "" : "s", done);
     return CLI_OK;
 }
 

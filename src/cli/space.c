@@ -45,6 +45,13 @@ int cli_storage_usage(struct cli *cli, int argc, char **argv)
         cli_table(json_object_get(space, "packages"),
                   (const char *const[]){ "PACKAGE:name", "REPOSITORY:repository", "SIZE:size", NULL });
     }
+    if (json_array_size(json_object_get(space, "folders"))) {
+        putchar('\n');
+        cli_table(json_object_get(space, "folders"),
+                  (const char *const[]){ "FOLDER:name", "REPOSITORY:repository", "SIZE:size", NULL });
+    }
+    if (json_flag_at(space, "folders_partial"))
+        puts("\nThere are too many files to add up, so folders can be missing or larger than shown.");
     json_int_t deleted_bytes = number_at(space, "deleted_repositories_size");
     if (deleted_bytes > 0)
         printf("\nDeleted repositories still take up %s; see `pantera deletion list`.\n",

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// Shows which repositories and packages use the most space.
+// Shows which repositories, folders and packages use the most space.
 import {get} from '../../api.js';
-import {packageUrl, repositoryUrl, screen} from '../../components.js';
+import {filesUrl, packageUrl, repositoryUrl, screen} from '../../components.js';
 import {h} from '../../dom.js';
 import {size, t} from '../../texts.js';
 import {formatBadge} from '../../ui/formats.js';
 import {manualUrl} from '../../ui/manual.js';
-import {card, emptyState, figure, grid, linkButton, progressBar} from '../../ui/parts.js';
+import {card, emptyState, figure, grid, linkButton, notice, progressBar} from '../../ui/parts.js';
 import {sortableTable} from '../../ui/table.js';
 
 import {quotaText, spaceUrl} from './figures.js';
@@ -48,6 +48,12 @@ const PACKAGE_COLUMNS = [
   {title: t('size'), numeric: true, cell: (p) => size(p.size)},
 ];
 
+/** @type {Column[]} */
+const FOLDER_COLUMNS = [
+  {title: t('folder'), cell: (f) => link(filesUrl(f.repository, f.name), `${f.name}/`)},
+  ...PACKAGE_COLUMNS.slice(1),
+];
+
 /** @type {(label: string, columns: Column[], items: Json[]) => Content} */
 const tableCard = (label, columns, items) =>
     items.length > 0 && card(label, sortableTable({label, columns, items}));
@@ -58,8 +64,8 @@ const sum = (items, key) => items.reduce((total, item) => total + item[key], 0);
 /** @type {ScreenMaker} */
 export async function space(_, query) {
   const repository = query.get('repository') ?? '';
-  const {repositories, packages, deleted_repositories_size: deletedRepositories = 0} =
-      await get(`/dashboard/space?${new URLSearchParams({repository, top: '50'})}`);
+  const report = await get(`/dashboard/space?${new URLSearchParams({repository, top: '50'})}`);
+  const {repositories, packages, folders, deleted_repositories_size: deletedRepositories = 0} = report;
   const heading = {
     title: repository || t('space.title'),
     above: repository ? [[t('space.title'), '/console/usage']] : undefined,
@@ -78,5 +84,7 @@ export async function space(_, query) {
   });
   return screen(
       heading, grid(stored, deleted), tableCard(t('repositories'), REPOSITORY_COLUMNS, repositories),
+      report.folders_partial && notice('info', t('space.folders partial')),
+      tableCard(t('space.folders'), FOLDER_COLUMNS, folders),
       tableCard(t('space.largest'), PACKAGE_COLUMNS, packages));
 }

@@ -41,6 +41,7 @@ struct preview {
     struct item_list going, kept;
     struct retention_page page;
     struct freed freed;
+    struct parts_plan graph; /* of the current package; see graph_get */
     enum err err;
     struct why why;
     retention_page_cb *done;
@@ -129,6 +130,61 @@ static void going_add(struct preview *p, struct arena *a, struct parts_plan *pla
     list_add(&p->going, a, item);
 }
 
+/* A plan without work is empty, so the first call for a package may read its manifests. */
+static const struct parts_plan *graph_get(struct preview *p, const struct parts_plan *plan)
+{
+    struct why why = { "" };
+
+    if (plan->count > 0 || plan->listed_count == 0)
+        return plan;
+    if (p->graph.package)
+        return &p->graph;
+    p->graph = *plan;
+    parts_graph_list(&p->graph, NULL);
+    if (parts_graph_link(&p->graph, &why) != OK) {
+        json_array_append_new(
+            p->page.warnings,
+            json_sprintf("cannot show the sizes and untagged images of '%s': %s", plan->package, why.text));
+        p->graph.count = 0;
+    }
+    return &p->graph;
+}
+
+/* The bytes of an image's manifests and layers, each counted once. */
+static int64_t own_parts_size(struct part_node *image)
+{
+    struct node_list found = { 0 };
+    int64_t bytes = 0;
+    struct arena a;
+
+    arena_init(&a);
+    json_t *seen = json_in(&a, json_object());
+    node_list_add(&a, &found, image);
+    for (unsigned i = 0; i < found.count; i++) {
+        const struct part_node *node = found.list[i];
+        if (json_object_get(seen, node->part.path))
+            continue;
+        json_object_set_new(seen, node->part.path, json_true());
+        bytes += node->part.version ? 0 : node->part.size;
+        for (unsigned k = 0; k < node->own.count; k++)
+            node_list_add(&a, &found, node->own.list[k]);
+    }
+    arena_release(&a);
+    return bytes;
+}
+
+static void kept_add(struct preview *p, struct arena *a, const struct parts_plan *plan,
+                     const struct verdict *v)
+{
+    const struct parts_plan *graph = graph_get(p, plan);
+    struct part_node *image = graph->count > 0 ? parts_graph_find(graph, v->facts.path) : NULL;
+    json_t *item = verdict_json(plan->judge, a, v);
+
+    if (image)
+        json_object_set_new(item, "size", json_integer(own_parts_size(image)));
+    list_add(&p->kept, a, item);
+}
+
 static struct verdict part_verdict(struct arena *a, const struct parts_plan *plan,
                                    const struct retention_part *part, const char *reason)
 {
@@ -161,7 +217,7 @@ static void leftovers_add(struct preview *p, struct arena *a, struct parts_plan 
         if (!node->need || node->part.version)
             continue;
         struct verdict v = part_verdict(a, plan, &node->part, node->need);
-        list_add(&p->kept, a, verdict_json(plan->judge, a, &v));
+        kept_add(p, a, plan, &v);
     }
 }
 
@@ -178,28 +234,19 @@ static const char *untagged_reason(const struct judge *j, const struct part_node
     return "a manifest that is kept refers to it, or is one of its platforms";
 }
 
-/* Lists the images without a tag that stay. A plan without work is empty, so this may read the manifests. */
+/* Lists the images without a tag that stay. */
 static void untagged_add(struct preview *p, struct arena *a, const struct parts_plan *plan)
 {
-    struct parts_plan graph = *plan;
-    struct why why = { "" };
+    const struct parts_plan *graph = graph_get(p, plan);
 
-    if (graph.count == 0) {
-        parts_graph_list(&graph, NULL);
-        if (parts_graph_link(&graph, &why) != OK) {
-            json_array_append_new(
-                p->page.warnings,
-                json_sprintf("cannot list the untagged images of '%s': %s", plan->package, why.text));
-            return;
-        }
-    }
-    for (const struct part_node *node = graph.nodes; node < graph.nodes + graph.count; node++) {
+    for (unsigned i = 0; i < graph->count; i++) {
+        const struct part_node *node = &graph->nodes[i];
         bool is_image = !node->part.hidden && !node->part.version && !node->is_owned && !node->subject;
         if (!is_image || node->is_gone || node->need || parts_plan_deletes(plan, node->part.path))
             continue;
         const char *reason = arena_printf(a, "untagged: %s", untagged_reason(plan->judge, node));
         struct verdict v = part_verdict(a, plan, &node->part, reason);
-        list_add(&p->kept, a, verdict_json(plan->judge, a, &v));
+        kept_add(p, a, plan, &v);
     }
 }
 
@@ -220,12 +267,13 @@ static void package_add(struct preview *p, struct judge *judge, const char *pack
         if (v->goes)
             going_add(p, &a, &plan, v);
         else if ((v->spared || p->all_kept) && !parts_plan_deletes(&plan, v->facts.path))
-            list_add(&p->kept, &a, verdict_json(judge, &a, v));
+            kept_add(p, &a, &plan, v);
     }
     leftovers_add(p, &a, &plan);
     freed_note_package(&p->freed, &all, &plan);
     if (p->all_kept && plan.listed_count > 0)
         untagged_add(p, &a, &plan);
+    p->graph = (struct parts_plan){ 0 };
     arena_release(&a);
 }
 

@@ -3,6 +3,8 @@
  * them. */
 #include "pantera/meta/artifacts/package_usage.h"
 
+#include <string.h>
+
 #include "pantera/meta/policy/file_name.h"
 #include "pantera/meta/repositories/format.h"
 #include "storage/meta/sql.h"
@@ -87,4 +89,56 @@ const char *generic_name_next(struct meta_reader *r, struct arena *a, int64_t re
     return sql_text(
         r, a, "SELECT min(name) FROM package_usage WHERE repo_id = ?1 AND name > ?4 AND " EITHER_MATCHES,
         repo_id, prefix, (int64_t) true, after ? after : "");
+}
+
+/* One folder gets at most half of the budget, so that it does not hide the others.
+ * '0' is the byte after '/'. */
+static void folder_add_up(struct meta_reader *r, int64_t repo_id, const char *name, int64_t *budget,
+                          folder_visit_fn *visit, void *arg)
+{
+    int64_t limit = *budget / 2 + 1;
+    struct sql *q =
+        sql_query(r,
+                  "SELECT count(*), sum(size) FILTER (WHERE doc IS NOT NULL) FROM (SELECT size, doc "
+                  "FROM artifact WHERE repo_id = ?1 AND path > ?2 || '/' AND path < ?2 || '0' "
+                  "LIMIT ?3)",
+                  repo_id, name, limit);
+
+    if (sql_row(q)) {
+        *budget -= sql_int(q, 0);
+        if (!sql_null(q, 1))
+            visit(name, sql_int(q, 1), sql_int(q, 0) == limit, arg);
+    }
+    sql_end(q);
+}
+
+/* The first top-level folder with a path from `from` on, or NULL. */
+static const char *folder_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *from,
+                               int64_t *budget)
+{
+    enum { SEEK_COST = 20 };
+    struct sql *q = sql_query(r, "SELECT path FROM artifact WHERE repo_id = ? AND path >= ? ORDER BY path",
+                              repo_id, from);
+    const char *name = NULL;
+
+    for (*budget -= SEEK_COST; !name && *budget > 0 && sql_row(q); (*budget)--) {
+        const char *path = sql_str(q, 0, NULL), *slash = strchr(path, '/');
+        if (slash)
+            name = arena_strndup(a, path, (size_t)(slash - path));
+    }
+    sql_end(q);
+    return name;
+}
+
+void folders_walk(struct meta_reader *r, int64_t repo_id, int64_t *budget, folder_visit_fn *visit, void *arg)
+{
+    const char *from = "", *name;
+    struct arena a;
+
+    arena_init(&a);
+    while ((name = folder_next(r, &a, repo_id, from, budget))) {
+        folder_add_up(r, repo_id, name, budget, visit, arg);
+        from = arena_printf(&a, "%s0", name);
+    }
+    arena_release(&a);
 }

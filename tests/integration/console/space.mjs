@@ -8,6 +8,7 @@ await run(async () => {
   await page.goto(`${home}/console/`);
   await signIn();
   await follow('“builds” has nearly reached its quota');
+  await page.getByRole('row', { name: /nightly\/ builds 950 kB/ }).waitFor();
   await follow('nightly/41/app.zip');
   await press('Delete');
   await page.getByRole('dialog').getByRole('button', { name: 'Delete', exact: true }).click();

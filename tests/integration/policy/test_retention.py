@@ -94,7 +94,7 @@ def test_the_command_line(cluster, tmp_path):
     admin.get(path_of("tool", 0), status=404)
     assert [row["path"] for row in cli.json("repo", "deleted", "builds")] == [
         path_of("tool", n).removeprefix("/builds/") for n in (0, 1)]
-    assert "1 files restored" in cli("repo", "restore", "builds", "tool/1.0")
+    assert "1 file restored" in cli("repo", "restore", "builds", "tool/1.0")
     assert admin.get(path_of("tool", 0)).body == b"0"
     assert len(cli.json("repo", "deleted", "builds", "tool")) == 1
     cli("repo", "restore", "builds", "tool/1.7", code=4)

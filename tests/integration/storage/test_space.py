@@ -9,7 +9,7 @@ import pytest
 from command_line import NOT_FOUND, Cli
 from deletions import delete_repository_for_good
 from drivers import FORMATS
-from image_site import ImageSite, image_of
+from image_site import ImageSite, image_of, index_of
 from oci import sha
 from pantera import PASSWORD, USER, figure_of, wait_until
 from retention_site import running_site_fixture, site_fixture
@@ -68,6 +68,33 @@ def test_an_image_counts_each_layer_once(make_node, tmp_path):
     assert listed(images.client, "images") == [("app", size_of(old, new)), ("app/small", size_of(small))]
     images.delete("images/app", sha(old.data))
     wait_until("the smaller size", lambda: listed(images.client, "images")[0] == ("app", size_of(new)))
+
+
+@pytest.mark.parametrize("place", ["page", "search", "preview"])
+def test_a_tag_has_the_size_of_its_distinct_layers(site, tmp_path, place):
+    repo, images = site.create("docker"), ImageSite([site.node], tmp_path)
+    platforms = [images.push(f"{repo}/team/app", image_of(name, b"x" * 50_000)) for name in "ab"]
+    images.push(f"{repo}/team/app", index_of(*platforms), "1")
+    if place == "page":
+        rows = site.client.must("GET", f"/repositories/{repo}/packages/team/app?version=1")["versions"]
+    elif place == "search":
+        lines = command_line(site.node, tmp_path).login()("search", f"repo:{repo}").splitlines()[1:]
+        rows = [{"size": int(line.split()[4])} for line in lines]
+    else:
+        rows = site.preview({"keep_versions": 1}, kept="all")["kept"]
+    assert {row["size"] // 10_000 for row in rows} == {5}
+
+
+def test_generic_files_are_added_up_by_folder(site, tmp_path):
+    repo = site.create("file")
+    sizes = {"nightly/1/app.zip": 40, "nightly/2/app.zip": 40, "nightly-x/a": 50, "nightly0/a": 9, "b": 70}
+    for path, size in sizes.items():
+        site.send("PUT", path, b"x" * size)
+    report = site.client.must("GET", f"/dashboard/space?repository={repo}")
+    assert pairs(report["folders"]) == [("nightly", 80), ("nightly-x", 50), ("nightly0", 9)]
+    assert not report["folders_partial"]
+    shown = command_line(site.node, tmp_path).login()("storage", "usage", repo, "--top", "1")
+    assert shown.splitlines()[-1].split() == ["nightly", repo, "80"]
 
 
 def test_a_group_is_sorted_by_the_sum_of_its_members(make_node):
@@ -162,14 +189,16 @@ def test_usage_shows_only_what_the_caller_can_read(make_node, tmp_path):
     admin.must("DELETE", "/repositories/gone")
     rows = [line.split() for line in cli("storage", "usage", "--top", "2").splitlines()]
     assert rows[1] == ["builds", "file", "10000", "700", "20000", "50%"]
-    assert rows[-4:-1] == [["ci/b", "builds", "9900"], ["com.acme:lib", "libs", "5000"], []]
+    assert rows[-7:-4] == [["ci/b", "builds", "9900"], ["com.acme:lib", "libs", "5000"], []]
     assert cli.json("storage", "usage")["deleted_repositories_size"] == 10_700
     assert "com.acme:lib" in cli("package", "list", "libs")
 
     admin.put_role("some", {"adapter_basic_permissions": {"libs": ["read"], "builds/ci/a": ["read"]}})
     admin.put_user("alice", roles=["some"])
     alice = command_line(node, tmp_path / "alice").login("alice")
-    seen = {key: [row["name"] for row in items] for key, items in alice.json("storage", "usage").items()}
+    report = alice.json("storage", "usage")
+    assert report.pop("folders") == [] and not report.pop("folders_partial")
+    seen = {key: [row["name"] for row in items] for key, items in report.items()}
     assert seen == {"repositories": ["libs"], "packages": ["com.acme:lib"]}
     alice("storage", "usage", "builds", code=NOT_FOUND)
 

@@ -25,4 +25,9 @@ void packages_walk(struct meta_reader *r, int64_t repo_id, const char *prefix, e
 const char *generic_name_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
                               const char *after);
 
+/* `is_partial`: the folder has more files than were added up. `name` is valid until it returns. */
+typedef void folder_visit_fn(const char *name, int64_t bytes, bool is_partial, void *arg);
+/* Adds up the files in each top-level folder. Lowers *budget by the rows read, and ends when it is spent. */
+void folders_walk(struct meta_reader *r, int64_t repo_id, int64_t *budget, folder_visit_fn *visit, void *arg);
+
 #endif

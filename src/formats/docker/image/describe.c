@@ -11,8 +11,9 @@ enum { PLATFORMS_MAX = 64, LAYERS_MAX = 256, REFERRERS_MAX = 100 };
 
 struct describing {
     struct image_files *f;
-    json_t *parts; /* the digests that are shown as a part or a referrer of another image */
-    bool waits;    /* it has marked a file as needed */
+    json_t *parts;      /* the digests that are shown as a part or a referrer of another image */
+    json_t *blob_sizes; /* {digest: bytes} for the current image, whose platforms can share layers */
+    bool waits;         /* it has marked a file as needed */
 };
 
 /* The parsed file, or NULL if it is not stored or not loaded yet. */
@@ -78,6 +79,13 @@ static json_t *layers_describe(struct oci_list layers, const json_t *history)
     return list;
 }
 
+/* Returns the blob's size. */
+static int64_t blob_note(struct describing *d, struct oci_descriptor blob)
+{
+    json_object_set_new(d->blob_sizes, blob.digest, json_integer(blob.size));
+    return blob.size;
+}
+
 /* `manifest` NULL: it is not stored. `named`: the platform as an index names it, or NULL. */
 static json_t *platform_describe(struct describing *d, const char *digest, const json_t *manifest,
                                  const json_t *named)
@@ -92,9 +100,9 @@ static json_t *platform_describe(struct describing *d, const char *digest, const
     if (!manifest)
         return item;
     struct oci_list layers = layers_of(manifest);
-    int64_t size = descriptor.size;
+    int64_t size = blob_note(d, descriptor);
     for (size_t i = 0; i < layers.count && i < REFERENCES_LIMIT; i++)
-        size += oci_list_at(layers, i).size;
+        size += blob_note(d, oci_list_at(layers, i));
     json_object_set_new(item, "size", json_integer(size));
     if (!d->f->detailed)
         return item;
@@ -176,9 +184,9 @@ static void manifest_describe(struct describing *d, json_t *image, const json_t 
 {
     const char *digest = json_get_text(image, "digest");
     struct oci_parts parts = oci_parts_of(manifest);
-    json_t *platforms = json_array(), *referrers = json_array(), *platform;
+    json_t *platforms = json_array(), *referrers = json_array(), *blob_size;
     json_int_t size = 0;
-    size_t i;
+    const char *blob;
 
     enum oci_kind kind = oci_kind_of(manifest);
     json_object_set_new(image, "kind", json_string(oci_kind_name(kind)));
@@ -187,8 +195,9 @@ static void manifest_describe(struct describing *d, json_t *image, const json_t 
     else
         json_array_append_new(platforms, platform_describe(d, digest, manifest, NULL));
     referrers_find(d, digest, referrers);
-    json_array_foreach (platforms, i, platform)
-        size += json_integer_value(json_object_get(platform, "size"));
+    json_object_foreach (d->blob_sizes, blob, blob_size)
+        size += json_integer_value(blob_size);
+    json_object_clear(d->blob_sizes);
     json_object_set_new(image, "size", json_integer(size));
     json_object_set_new(image, "platforms", platforms);
     json_object_set_new(image, "referrers", referrers);
@@ -219,7 +228,7 @@ static bool is_listed(const struct describing *d, const json_t *image)
 
 json_t *images_describe(struct image_files *f)
 {
-    struct describing d = { f, json_object(), false };
+    struct describing d = { .f = f, .parts = json_object(), .blob_sizes = json_object() };
     json_t *all = json_array(), *listed = json_array(), *entry;
     size_t i;
 
@@ -237,6 +246,7 @@ json_t *images_describe(struct image_files *f)
             json_array_append(listed, entry);
     json_decref(all);
     json_decref(d.parts);
+    json_decref(d.blob_sizes);
     if (!d.waits)
         return listed;
     json_decref(listed);
