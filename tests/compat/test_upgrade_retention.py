@@ -182,6 +182,10 @@ def test_a_saved_rule_still_skips_the_imported_files_that_0_7_only_previewed(mak
     replace(node, TODAY)
     wait_state(node.admin(), "done")
     assert not previewed(node, ["files"]) and left_by_run(node) == {"old.sh"}
+    for exceptions in (["x"], ["x", "y"]):
+        rule = {"older_than": "5d", "except": exceptions}
+        node.admin().must("PATCH", "/repositories/files", {"repo": {"retention": [rule]}})
+        assert left_by_run(node) == {"old.sh"}
     for rules in ([], [{"older_than": "5d"}]):
         node.admin().must("PATCH", "/repositories/files", {"repo": {"retention": rules}})
     assert left_by_run(node) == set()

@@ -78,7 +78,12 @@ async function additions(type, repository, reader) {
       values: candidates.filter((r) => kindOf(r.type) === 'hosted').map((r) => r.name)
     },
     remotes: {widget: remotesWidget, format, repository, presets},
-    retention: {widget: retentionWidget, repository, hint: t(`about retention.${kindOf(type)}`)},
+    retention: {
+      widget: retentionWidget,
+      repository,
+      repositoryType: type,
+      hint: t(`about retention.${kindOf(type)}`)
+    },
   };
 }
 

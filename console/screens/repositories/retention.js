@@ -37,6 +37,23 @@ const RULE_FIELDS = [
   {name: 'protect', type: 'switch', default: false, hint: t('rule.protect hint')},
 ];
 
+/** @type {Record<string, string>} The keys that apply to only one type of repository. */
+const ONLY_FOR = {
+  untagged: 'docker',
+  folders: 'file'
+};
+
+/** @type {(type: string, rule: Json) => typeof RULE_FIELDS} */
+const ruleFields = (type, rule) =>
+    RULE_FIELDS.filter(({name}) => name in rule || (ONLY_FOR[name] ?? type) === type);
+
+/** @type {(list: HTMLElement) => void} */
+function numberRules(list) {
+  list.querySelectorAll('.rule > legend').forEach((legend, i) => {
+    legend.textContent = t('rule.legend', {n: number(i + 1)});
+  });
+}
+
 /** @type {(version: Json) => Content} */
 function filesCell({path, paths = [path], parts = []}) {
   const all = [...paths, ...parts];
@@ -48,7 +65,7 @@ const COLUMNS = [
   {title: t('field.package'), cell: (v) => v.title ?? v.package},
   {title: t('field.version'), cell: (v) => v.build ?? v.version},
   {title: t('files'), cell: filesCell},
-  {title: t('changed'), minor: true, cell: (v) => time(v.changed)},
+  {title: t('preview.published'), minor: true, cell: (v) => v.published && time(v.published)},
   {title: t('size'), numeric: true, cell: (v) => size(v.size)},
 ];
 
@@ -100,18 +117,20 @@ export function retentionWidget(field, value = []) {
   const rules = () => [...parts].map((part) => part.read()).filter((rule) => Object.keys(rule).length);
   /** @param {Json} rule */
   function add(rule) {
-    const part = fieldset(RULE_FIELDS, rule);
+    const part = fieldset(ruleFields(field.repositoryType, rule), rule);
     const remove = () => {
       parts.delete(part);
       element.remove();
+      numberRules(list);
       result.replaceChildren();
       adder.focus();
     };
-    const element = h(
-        'fieldset', {class: 'item rule'}, h('legend', null, t('rule.legend')), h('div', null, part.elements),
-        action(icon('trash'), remove, {kind: 'quiet', name: t('remove rule')}));
+    const element =
+        h('fieldset', {class: 'item rule'}, h('legend', null), h('div', null, part.elements),
+          action(icon('trash'), remove, {kind: 'quiet', name: t('remove rule')}));
     parts.add(part);
     list.append(element);
+    numberRules(list);
     return element;
   }
   const adder = action([icon('plus'), t('add rule')], () => add({}).querySelector('input')?.focus());

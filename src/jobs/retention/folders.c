@@ -4,15 +4,18 @@
  * The files of a folder belong to different packages, which are evaluated one after the other. So the judge
  * ranks a folder and its siblings when it first meets one of their files, before it has deleted any of
  * them. */
+#include <limits.h>
 #include <string.h>
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/verdict.h"
 #include "src/jobs/retention/trial.h"
 
 struct folder_index {  /* of one rule, in the judge's arena */
     json_t *parents;   /* {path: true}: their folders are ranked */
     json_t *positions; /* {path: its position in `list`} */
+    json_t *stand_ins; /* {path: true}: they stay because newer folders have blocked files */
     struct retention_folder **list;
     unsigned count;
 };
@@ -55,6 +58,39 @@ static void index_add(struct arena *a, struct folder_index *index, const struct 
     index->list[index->count++] = folder;
 }
 
+static unsigned blocked_files_count(const struct judge *j, const char *folder)
+{
+    struct meta_reader *reader = j->job->worker.reader;
+    unsigned count, blocked = 0;
+    struct arena a;
+
+    arena_init(&a);
+    struct stored_policy *policy = stored_policy_open(reader, &a, j->rules->repo_id, NULL);
+    const struct retention_file *files = retention_below(reader, &a, j->rules, folder, &count);
+    for (unsigned i = 0; i < count; i++) {
+        const struct package_file_row file = { .path = files[i].path, .version = files[i].version };
+        blocked += !stored_file_verdict(policy, files[i].package, &file).allowed;
+    }
+    arena_release(&a);
+    return blocked;
+}
+
+/* Finds the newest folder with the fewest blocked files, because one file can be blocked in all of them. */
+static void stand_in_find(const struct judge *j, struct folder_index *index, const struct verdicts *ranked)
+{
+    unsigned fewest = UINT_MAX, best = 0;
+
+    for (unsigned i = 0; fewest > 0 && i < ranked->count && ranked->list[i].facts.own_count > 0; i++) {
+        unsigned blocked = blocked_files_count(j, ranked->list[i].version);
+        if (blocked < fewest) {
+            fewest = blocked;
+            best = i;
+        }
+    }
+    if (best > 0)
+        json_object_set_new_nocheck(index->stand_ins, ranked->list[best].version, json_true());
+}
+
 static void siblings_rank(struct judge *j, unsigned rule, const char *parent)
 {
     struct verdicts all = { 0 };
@@ -72,6 +108,7 @@ static void siblings_rank(struct judge *j, unsigned rule, const char *parent)
         rank_versions(&j->arena, j->rules, &all);
     for (unsigned i = 0; i < all.count; i++)
         index_add(&j->arena, &j->folders[rule], &all.list[i]);
+    stand_in_find(j, &j->folders[rule], &all);
     arena_release(&a);
 }
 
@@ -85,6 +122,7 @@ static struct retention_folder *folder_get(struct judge *j, struct arena *a, uns
     struct folder_index *index = &j->folders[rule];
     if (!index->parents) {
         index->parents = json_in(&j->arena, json_object());
+        index->stand_ins = json_in(&j->arena, json_object());
         index->positions = json_in(&j->arena, json_object());
     }
     if (!json_object_get(index->parents, parent)) {
@@ -117,5 +155,14 @@ void trial_find_folders(struct trial *t, struct verdict *v)
         /* A file that has arrived since the ranking stays. */
         if (folder && is_inside(v, path) && v->facts.changed_ms <= folder->facts.changed_ms)
             v->facts.folders[k] = folder;
+    }
+}
+
+void trial_spare_usable_folder(struct trial *t, struct verdict *v)
+{
+    for (unsigned k = 0; k < t->judge->rules->count; k++) {
+        const struct retention_folder *folder = v->facts.folders[k];
+        if (folder && json_object_get(t->judge->folders[k].stand_ins, folder->facts.path))
+            trial_spare(t, v, "all newer folders have blocked files");
     }
 }

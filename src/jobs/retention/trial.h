@@ -36,6 +36,7 @@ void rank_builds(const struct retention *rules, struct verdicts *all);
 
 /* --- folders.c --- */
 void trial_find_folders(struct trial *t, struct verdict *v); /* sets v->facts.folders */
+void trial_spare_usable_folder(struct trial *t, struct verdict *v);
 
 /* --- parts_blocked.c --- */
 /* Sets t->with_blocked_parts. An error, with its text in t->why, means that a part could not be read. */

@@ -174,6 +174,7 @@ static void trial_run(struct trial *t)
     for (unsigned i = 0; i < versions; i++) {
         trial_find_folders(t, &t->all.list[i]);
         rules_apply(t, &t->all.list[i]);
+        trial_spare_usable_folder(t, &t->all.list[i]);
         spare_by_role(t, &t->all.list[i], taken);
     }
     trial_spare_named(t);

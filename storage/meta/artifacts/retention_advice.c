@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/meta/policy/file_name.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/identity.h"
@@ -26,13 +27,19 @@ struct probe { /* one pattern */
     bool has_matched;
 };
 
+struct selection { /* what one rule selects, with all of its patterns together */
+    bool has_file, has_version;
+    const char *unmatched_path;   /* a file that `match` leaves out of a selected version */
+    const char *unversioned_path; /* a file that is protected only because it has no version */
+};
+
 struct search {
     struct meta_reader *reader;
     struct arena *arena;
     struct retention rules;
     struct probe *probes;
     unsigned probe_count;
-    bool selects_file[RETENTION_RULES], selects_version[RETENTION_RULES];
+    struct selection selections[RETENTION_RULES];
     const char *examples[PROBE_KINDS]; /* what each key is compared with; NULL: nothing was found */
     int64_t budget;
     bool has_files, is_answered;
@@ -133,6 +140,69 @@ static bool needs_versions(const struct retention_rule *rule)
     return rule->keep_versions && !rule->folders && !type_has_parts(rule->type);
 }
 
+/* A file that `match` leaves out of one of the package's selected versions, or NULL. */
+static const char *unmatched_path_find(struct search *s, const struct retention_rule *rule,
+                                       const char *package)
+{
+    const char *path = NULL;
+    struct arena a;
+    unsigned count;
+
+    arena_init(&a);
+    const struct retention_file *files = retention_files(s->reader, &a, &s->rules, package, &count);
+    const struct retention_file **own =
+        (const struct retention_file **)arena_alloc(&a, (count + 1) * sizeof(struct retention_file *));
+    s->budget -= count;
+    for (unsigned next = 0; !path && next < count;) {
+        const struct retention_file *first = &files[next];
+        struct retention_facts version = retention_file_facts(&a, rule->type, first);
+        while (next < count && strcmp(files[next].version, first->version) == 0 &&
+               strcmp(files[next].folder, first->folder) == 0) {
+            if (strcmp(files[next].path, version.path) < 0)
+                version.path = files[next].path;
+            own[version.own_count++] = &files[next++];
+        }
+        version.files = own;
+        version.file_count = version.own_count;
+        if (retention_is_in_scope(rule, &version))
+            path = arena_strdup_or_null(s->arena, retention_unmatched_file(rule, &version));
+    }
+    arena_release(&a);
+    return path;
+}
+
+/* Generic files and cached layers rarely have a version, so such a rule can protect the whole repository. */
+static bool may_protect_everything(const struct retention_rule *rule)
+{
+    bool caches_layers = type_is_proxy(rule->type) && *type_versions(rule->type);
+
+    return rule->protects && rule->maturity != MATURITY_NONE && !rule->match && !rule->packages &&
+           !rule->versions && !rule->except && (caches_layers || type_names_paths(rule->type));
+}
+
+static bool selection_is_known(const struct retention_rule *rule, const struct selection *found)
+{
+    if (may_protect_everything(rule))
+        return found->unversioned_path != NULL;
+    if (needs_versions(rule))
+        return found->has_version;
+    return found->has_file || !(rule->protects || rule->match);
+}
+
+static void selection_try(struct search *s, const struct retention_rule *rule, struct selection *found,
+                          const struct retention_facts *f)
+{
+    s->budget -= 1 + (int64_t)(json_array_size(rule->packages) + json_array_size(rule->versions));
+    if (rule->protects ? !retention_rule_matches(rule, f) : !retention_is_in_scope(rule, f))
+        return;
+    found->has_file = true;
+    found->has_version = f->version_count > 0;
+    if (may_protect_everything(rule) && f->maturity == MATURITY_NONE)
+        found->unversioned_path = arena_strdup(s->arena, f->path);
+    if (found->has_version && rule->match && !rule->protects && !*type_versions(rule->type) && s->budget > 0)
+        found->unmatched_path = unmatched_path_find(s, rule, f->package);
+}
+
 static void facts_try(struct search *s, const struct retention_facts *f)
 {
     s->has_files = s->is_answered = true;
@@ -146,14 +216,9 @@ static void facts_try(struct search *s, const struct retention_facts *f)
     }
     for (unsigned k = 0; k < s->rules.count; k++) {
         const struct retention_rule *rule = &s->rules.rules[k];
-        if (!needs_versions(rule) || s->selects_version[k])
-            continue;
-        s->budget -= 1 + (int64_t)(json_array_size(rule->packages) + json_array_size(rule->versions));
-        if (retention_is_in_scope(rule, f)) {
-            s->selects_file[k] = true;
-            s->selects_version[k] = f->version_count > 0;
-        }
-        s->is_answered = s->is_answered && s->selects_version[k];
+        if (!selection_is_known(rule, &s->selections[k]))
+            selection_try(s, rule, &s->selections[k], f);
+        s->is_answered = s->is_answered && selection_is_known(rule, &s->selections[k]);
     }
 }
 
@@ -212,6 +277,8 @@ static void files_try(struct search *s)
 
 /* --- the warnings --- */
 
+#define WILDCARDS_HINT "The wildcards are *, ? and [a-z]; regular expressions are not supported"
+
 static const char *mismatch_text(const struct search *s, const struct probe *probe)
 {
     const char *type = s->rules.type, *example = s->examples[probe->kind];
@@ -222,15 +289,14 @@ static const char *mismatch_text(const struct search *s, const struct probe *pro
         return "matches nothing in the files that were checked, but there are too many to check them all. "
                "Read the preview to be sure";
     if (!s->has_files)
-        return "matches nothing yet, because the repository is empty";
+        return "matches nothing yet, because the repository is empty. " WILDCARDS_HINT;
     if (type_is_proxy(type) && *type_versions(type))
         return "matches nothing in this repository. A proxy's rules apply to layers, not to tags";
     if (!example)
-        return "matches nothing in this repository";
-    return arena_printf(
-        s->arena,
-        "matches nothing in this repository, which has entries like \"%s\". The wildcards are *, ? and [a-z]",
-        example);
+        return "matches nothing in this repository. " WILDCARDS_HINT;
+    return arena_printf(s->arena,
+                        "matches nothing in this repository, which has entries like \"%s\". " WILDCARDS_HINT,
+                        example);
 }
 
 /* A pattern like "*-rc" selects the same tags in both meanings. */
@@ -238,6 +304,48 @@ static bool has_old_meaning(const struct retention_rule *rule)
 {
     return rule->match && !rule->matches_tags && type_has_parts(rule->type) &&
            glob_is_for_tags(rule->match) && (*rule->match != '*' || glob_colon(rule->match));
+}
+
+static bool all_patterns_match(const struct search *s, const struct retention_rule *rule)
+{
+    for (unsigned i = 0; i < s->probe_count; i++)
+        if (s->probes[i].rule == rule && !s->probes[i].has_matched)
+            return false;
+    return true;
+}
+
+static void selection_report(struct search *s, const struct retention_rule *rule,
+                             const struct selection *found)
+{
+    const char *checked = s->budget > 0 ? "" : " that were checked";
+    const char *remedy = strcmp(rule->type, FOLDERS_TYPE) == 0
+                             ? "To keep the newest folders, use \"folders\": \"nightly/*\" instead of match"
+                             : "Use older_than or unused_for instead";
+
+    if (needs_versions(rule) && found->has_file && !found->has_version)
+        warn(s, rule,
+             arena_printf(s->arena,
+                          "keep_versions has nothing to count, because the selected files%s "
+                          "have no version. %s",
+                          checked, remedy));
+    if (rule->protects && !found->has_file && all_patterns_match(s, rule))
+        warn(s, rule,
+             arena_printf(s->arena,
+                          "it protects nothing yet, because none of the stored files%s "
+                          "meets all of its conditions",
+                          checked));
+    if (found->unversioned_path)
+        warn(s, rule,
+             arena_printf(s->arena,
+                          "it also protects every file without a clear version, such as \"%s\". "
+                          "To protect less, add \"match\" or \"packages\"",
+                          found->unversioned_path));
+    if (found->unmatched_path)
+        warn(s, rule,
+             arena_printf(s->arena,
+                          "\"%s\" in match leaves out \"%s\", so that version is kept. Versions "
+                          "are deleted whole; select them with \"packages\" or \"versions\"",
+                          rule->match, found->unmatched_path));
 }
 
 static void rule_report(struct search *s, unsigned k)
@@ -252,17 +360,7 @@ static void rule_report(struct search *s, unsigned k)
                           rule->match));
     if (rule->tagging == TAGGING_UNTAGGED && !type_has_parts(rule->type))
         warn(s, rule, "untagged matches nothing, because it applies only to hosted images");
-    if (s->selects_file[k] && !s->selects_version[k]) {
-        const char *remedy =
-            strcmp(rule->type, FOLDERS_TYPE) == 0
-                ? "To keep the newest folders, use \"folders\": \"nightly/*\" instead of match"
-                : "Use older_than or unused_for instead";
-        warn(s, rule,
-             arena_printf(
-                 s->arena,
-                 "keep_versions has nothing to count, because the selected files%s have no version. %s",
-                 s->budget > 0 ? "" : " that were checked", remedy));
-    }
+    selection_report(s, rule, &s->selections[k]);
     for (unsigned i = 0; i < s->probe_count; i++) {
         const struct probe *probe = &s->probes[i];
         if (probe->rule == rule && !probe->has_matched)
@@ -277,7 +375,7 @@ void retention_advise(struct meta_reader *r, struct arena *a, const char *repo, 
 {
     struct search s = { .reader = r,
                         .arena = a,
-                        .rules = { .repo = repo, .type = type },
+                        .rules = { .repo = repo, .type = type, .folder = "" },
                         .budget = SEARCH_BUDGET,
                         .warnings = warnings };
     struct repository_row row;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Evaluates the conditions of retention rules for one version, build or part, and words the result
  * (pantera/meta/artifacts/retention.h). */
+#include <fnmatch.h>
+
 #include "pantera/base/strbuf.h"
 #include "pantera/meta/artifacts/immutable.h"
 #include "storage/meta/artifacts/retention_internal.h"
@@ -21,6 +23,17 @@ enum miss {
     MISS_OTHER_FILES,
 };
 
+/* True if it could be a release or a prerelease. A tag without a version number, like "pr-5", is neither, and
+ * the parts of a hosted image follow its tags. */
+static bool is_maturity_in_doubt(const char *type, const struct retention_facts *f)
+{
+    if (f->maturity != MATURITY_NONE)
+        return false;
+    if (!type_has_parts(type))
+        return true;
+    return !f->is_untagged && f->version_count > 0 && fnmatch("*[0-9].[0-9]*", f->versions[0], 0) == 0;
+}
+
 static enum miss selection_miss(const struct retention_rule *rule, const struct retention_facts *f)
 {
     if (!retention_is_in_scope(rule, f))
@@ -28,7 +41,7 @@ static enum miss selection_miss(const struct retention_rule *rule, const struct 
     if (retention_is_excepted(rule, f))
         return MISS_EXCEPTED;
     if (rule->maturity != MATURITY_NONE && rule->maturity != f->maturity)
-        return MISS_MATURITY;
+        return rule->protects && is_maturity_in_doubt(rule->type, f) ? MISS_NONE : MISS_MATURITY;
     return MISS_NONE;
 }
 
@@ -90,7 +103,8 @@ static enum miss rule_miss(const struct retention *t, const struct retention_rul
     enum miss miss = selection_miss(rule, f);
     if (miss == MISS_NONE)
         miss = limit_miss(t, rule, f, now_ms);
-    if (miss == MISS_NONE && retention_unmatched_file(rule, f))
+    /* Such versions do not count for keep_versions, so all of them can seem to be the newest. */
+    if ((miss == MISS_NONE || miss == MISS_AMONG_NEWEST) && retention_unmatched_file(rule, f))
         return MISS_OTHER_FILES;
     return miss;
 }
@@ -155,8 +169,8 @@ static const char *miss_text(struct arena *a, enum miss miss, const struct reten
     case MISS_UNTAGGED_RECENTLY: return arena_printf(a, "had a tag within %s", rule->older_than);
     case MISS_USED: return arena_printf(a, "may have been used within %s", rule->unused_for);
     case MISS_IMPORTED:
-        return "rules from before the upgrade to 0.8.0 do not delete imported files. Change the rule, or "
-               "remove it and add it again";
+        return "rules from before the upgrade to 0.8.0 do not delete imported files. To include them, "
+               "remove the rule and add it again";
     case MISS_ORDER_UNKNOWN:
         return arena_printf(a,
                             "may be among the newest %lld: the order is unknown, because publication dates "
@@ -174,7 +188,12 @@ static const char *protection_text(struct arena *a, const struct retention *t,
 {
     const struct retention_rule *protector = retention_protector(t, f);
 
-    return protector ? arena_printf(a, "protected by rule %u", protector->number) : NULL;
+    if (!protector)
+        return NULL;
+    if (protector->maturity != MATURITY_NONE && f->maturity == MATURITY_NONE)
+        return arena_printf(a, "protected by rule %u, because it may be a %s", protector->number,
+                            protector->maturity == MATURITY_RELEASE ? "release" : "prerelease");
+    return arena_printf(a, "protected by rule %u", protector->number);
 }
 
 const char *retention_reprieve(struct arena *a, const struct retention *t, const struct retention_facts *f,

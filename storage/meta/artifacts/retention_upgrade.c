@@ -41,10 +41,23 @@ void retention_patterns_note(struct txn *t, int64_t repo_id, const json_t *old_r
             json_text(a, json_deep_copy(rules))) == OK);
 }
 
+/* Ignores `except`, because nobody expects a new exception to make a rule delete more. */
+static bool is_same_rule(const json_t *left, const json_t *right)
+{
+    json_t *a = json_deep_copy(left), *b = json_deep_copy(right);
+
+    json_object_del(a, "except");
+    json_object_del(b, "except");
+    bool is_same = json_equal(a, b);
+    json_decref(a);
+    json_decref(b);
+    return is_same;
+}
+
 static bool rules_contain(const json_t *rules, const json_t *rule)
 {
     for (size_t i = 0; i < json_array_size(rules); i++)
-        if (json_equal(json_array_get(rules, i), rule))
+        if (is_same_rule(json_array_get(rules, i), rule))
             return true;
     return false;
 }

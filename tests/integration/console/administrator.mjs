@@ -56,7 +56,8 @@ async function repositories() {
   await fill('Older than', '90 days');
   await fill('Folders as versions', 'nightly/*');
   await press('Add a rule');
-  await page.getByLabel('Never delete').last().check();
+  await page.getByRole('group', { name: /^Rule 2:/ }).getByLabel('Never delete').check();
+  assert.equal(await page.getByLabel('Image tags').count(), 0);
   await press('Preview');
   await see('Versions that these rules would delete now: 0');
   await inspect('retention');

@@ -6,7 +6,8 @@ from command_line import Cli
 from fake_clock import stopped_replica
 from image_kinds import push, push_platforms
 from image_site import ImageSite
-from pantera import PASSWORD, Client
+from oci import sha
+from pantera import PASSWORD, USER, Client
 from retention_site import import_aged, running_site_fixture, site_fixture
 
 __all__ = ["running_site_fixture", "site_fixture"]
@@ -95,6 +96,83 @@ def test_protected_releases_stay_with_their_earlier_images(site):
         ImageSite([site.node], None).pull(name, reference)
 
 
+RELEASES = {"protect": True, "prerelease": False}
+
+
+@pytest.mark.parametrize(("kind", "doubtful", "others"), [
+    ("maven", ["1.3-a3f9c21"], ["1.4-rc1"]),
+    ("docker", ["1.3-jre-rc1", "release-1.2"], ["1.4.0-rc.1", "pr-5", "a3f9c21"])])
+def test_what_may_be_a_release_is_protected(site, kind, doubtful, others):
+    site.create(kind)
+    with site.long_ago():
+        site.publish(*doubtful, *others, "2.0")
+    assert going(site, {"older_than": "1d"}, RELEASES) == set(others)
+    assert "may be a release" in reasons(site, {"older_than": "1d"}, RELEASES)[doubtful[0]]
+
+
+def test_files_without_a_version_may_be_releases(site):
+    site.create("file")
+    with site.long_ago():
+        upload(site, "releases/1.0.0/app.zip", "app-1.2.0.zip")
+    old = {"older_than": "1d"}
+    assert not going(site, old, RELEASES)
+    assert "every file without a clear version" in save(site, old, RELEASES).json()["warnings"][0]
+    assert going(site, old, RELEASES | {"match": "releases/*"}, key="path") == {"app-1.2.0.zip"}
+
+
+def test_cached_layers_may_be_releases(site):
+    name = f"{site.create('docker')}/app"
+    push(site.client, name, "1.0.0")
+    remote = {"url": f"http://127.0.0.1:{site.node.port}", "username": USER, "password": PASSWORD}
+    site.create("docker-proxy", remotes=[remote])
+    with site.long_ago():
+        ImageSite([site.node], None).pull(f"{site.repo}/{name}", "1.0.0")
+    unprotected, protected = going(site, {"older_than": "1d"}), going(site, {"older_than": "1d"}, RELEASES)
+    site.create("file")  # The fixture cannot reset a proxy.
+    assert unprotected and not protected
+
+
+@pytest.mark.parametrize("keys", [{"prerelease": True}, {"packages": ["a"], "versions": ["2.0"]}])
+def test_saving_warns_if_a_whole_rule_protects_nothing(site, keys):
+    site.create("file")
+    upload(site, "a/1.0/a-1.0.zip", "b/2.0/b-2.0.zip")
+    (warning,) = save(site, {"protect": True} | keys).json()["warnings"]
+    assert "protects nothing" in warning
+    assert site.preview(RELEASES)["warnings"] == []
+
+
+def test_an_empty_repository_explains_the_wildcards(site):
+    site.create("docker")
+    (warning,) = save(site, {"older_than": "1d", "except": ["^v[0-9]+$"]}).json()["warnings"]
+    assert "regular expressions are not supported" in warning
+
+
+def test_a_match_for_half_a_version_says_why_it_deletes_nothing(site):
+    site.create("maven")
+    upload(site, *(f"g/lib/{n}/lib-{n}.{ending}" for n in "123" for ending in ("jar", "txt")))
+    rule = {"match": "*.jar", "keep_versions": 2}
+    assert "does not match its file g/lib/1/lib-1.txt" in reasons(site, rule, kept="all")["1"]
+    assert 'leaves out "g/lib/1/lib-1.txt"' in save(site, rule).json()["warnings"][0]
+    assert site.preview(rule | {"match": "g/*"})["warnings"] == []
+
+
+def test_scripts_get_the_reason_as_the_seventh_and_last_column(site, cli):
+    site.create("file", retention=[{"keep_versions": 1}])
+    upload(site, tool(1), tool(2))
+    assert cli("retention", "show", site.repo).splitlines()[0].split()[6:] == ["REASON"]
+    assert "PUBLISHED" in cli.at_terminal("retention", "show", site.repo)[1]
+
+
+def test_the_last_folder_that_can_be_downloaded_stays(site, cli):
+    site.create("file", retention=[{"folders": "ci/*", "keep_versions": 2}])
+    upload(site, *(f"ci/{n}/{name}" for n in "1234" for name in ("app.zip", "notes.txt")))
+    for n in "34":
+        cli("block", "add", sha(f"ci/{n}/app.zip".encode()), "--reason", "a miner")
+    assert site.spared() == {"": "all newer folders have blocked files"}
+    site.run()
+    assert site.has("ci/2/app.zip") and site.has("ci/2/notes.txt") and not site.has("ci/1/app.zip")
+
+
 def test_untagged_images_age_from_the_loss_of_their_tag(site):
     name = f"{site.create('docker')}/app"
     rule = {"untagged": True, "older_than": "5d"}
@@ -155,6 +233,7 @@ def test_a_run_for_one_repository_leaves_the_others_and_the_schedule_alone(site,
     ("maven", [{"packages": ["org.example.*"]}], 'which has entries like "org.example:lib"'),
     ("docker", [{"except": ["1.*"]}, {}], "rule 2 can still delete"),
     ("file", [{"match": "lib/*"}], 'use "folders"'),
+    ("docker", [{"except": ["^v[0-9]+$"]}], "regular expressions are not supported"),
     ("maven", [{"folders": "org/*"}], "only to hosted file repositories"),
     ("maven", [{"untagged": True}], "only to hosted images")])
 def test_saving_warns_about_likely_mistakes(site, kind, rules, words):
