@@ -240,6 +240,8 @@ class History:
             if name not in repo.names():
                 repo.put(name, dataclasses.replace(version, touched=self.now, pulled_day=None),
                          self.site.has_images)
+            elif not self.site.has_images:  # It was published again, and can get an earlier file back.
+                repo.get(name).published = min(repo.get(name).published, version.published)
         self.last_deletion = None
 
     def purge(self, repo):

@@ -106,6 +106,7 @@ ACCEPTED = [
     Accepted("0.6.0", r"package-blocklist was .* is b'pkg:npm/crawler |/feeds/iocs\.pagination\.total was 3,",
              "feeds also list the blocks of campaigns"),
     Accepted("0.7.0", r"/docker-hosted/packages\.items\[\]\.size was", "`size` includes its layers"),
+    Accepted("0.7.0", r"kept for a rollback\[\]\.size was", "`size` includes its layers"),
     Accepted("0.7.0", r"/file-(hosted|proxy)/packages\.items\[\]\.(name|title) was '([^']+)', is '.+/\3'$",
              "show a generic file under its path"),
 ]
