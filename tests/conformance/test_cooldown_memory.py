@@ -8,6 +8,7 @@ import pytest
 
 from drivers import FORMATS
 from listed_digests import digests_text, has_digest
+from pantera import wait_until
 from relays import days_ago
 from upstream_story import REPLACING, DatingRelay, Story, shares_urls
 
@@ -143,7 +144,15 @@ def test_a_copy_of_a_removed_package_hides_no_recalled_build(place, kind, story,
     assert (got.status, got.body) == (200, story.contents["1.0.0"])
 
 
+def forget_owners(place, rival):
+    """Afterwards, only the earlier member's copy hides the rival's build."""
+    path, everything = f"/repositories/{rival.group}/free", {"package": "*", "version": "*"}
+    wait_until("the owner is forgotten", lambda: place.admin.api("POST", path, everything).status == 200)
+    assert rival.listed(rival.group) == set()
+
+
 @pytest.mark.costly
+@pytest.mark.upgraded
 @formats(shares_urls)
 def test_a_copy_of_a_removed_package_hides_other_builds_until_it_is_deleted(place, kind, story, rival):
     for each in (story, rival):
@@ -155,11 +164,13 @@ def test_a_copy_of_a_removed_package_hides_other_builds_until_it_is_deleted(plac
         assert not has_digest(digests_text(kind, place.admin, rival.group, rival.name, "1.0.0"),
                               rival.contents["1.0.0"])
         assert place.admin.repo("GET", f"/{rival.group}/{path}").body == story.contents["1.0.0"]
+        forget_owners(place, rival)
         story.delete_copy("1.0.0")
     rival.assert_offers("1.0.0")
 
 
 @pytest.mark.costly
+@pytest.mark.upgraded
 @replacing_formats
 def test_a_group_recalls_no_build_for_which_an_earlier_copy_would_answer(place, kind, story, rival):
     story.publish("1.0.0")
@@ -171,6 +182,8 @@ def test_a_group_recalls_no_build_for_which_an_earlier_copy_would_answer(place, 
     assert rival.listed(rival.group) == ({"1.0.0"} if answering is rival else set())
     assert place.admin.repo("GET", f"/{rival.group}/{path}").body == answering.contents["1.0.0"]
 
+    if answering is story:
+        forget_owners(place, rival)
     story.delete_copy("1.0.0")
     rival.assert_offers("1.0.0")
 

@@ -92,11 +92,12 @@ def test_a_denied_name_comes_only_from_the_other_proxy(place, kind, relays):
             assert found.status in (200, 404) and b"1.9.0" not in found.body
     assert not scene.leaks()
     scene.deny()
-    if not kind.merges_members:  # The whole package now belongs to the private proxy.
-        place.admin.must("POST", f"/repositories/{scene.group}/free", {"package": scene.name, "version": "*"})
+    if not kind.merges_members:  # In an upgraded cluster, the private proxy now owns the whole package.
+        place.admin.api("POST", f"/repositories/{scene.group}/free", {"package": scene.name, "version": "*"})
     assert scene.get(scene.group, "1.9.0").status == 200
 
 
+@pytest.mark.upgraded
 @pytest.mark.parametrize("kind", FORMATS, ids=str)
 def test_a_limited_proxy_serves_only_its_names(place, kind, relays):
     scene = Scene(place, kind, relays)
@@ -115,6 +116,7 @@ def test_a_limited_proxy_serves_only_its_names(place, kind, relays):
     assert emptied.status == 400, emptied
 
 
+@pytest.mark.upgraded
 @pytest.mark.parametrize("kind", FORMATS, ids=str)
 def test_no_member_stands_in_for_a_limited_proxy(place, kind, relays):
     scene = Scene(place, kind, relays)
