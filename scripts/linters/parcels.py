@@ -32,7 +32,7 @@ CROSSINGS = {
     "document_file": Crossing(READERS, "answer_parcel"),
     "file_want": Crossing(READERS, "locate_arguments",
                           "hidden in_folder accept content_type digest_kinds looks_up index_optional indexes "
-                          "owns here here_most here_once change version_list owned_by_package "
+                          "owns here here_most here_once change accompanies version_list owned_by_package "
                           "stored_indexes_only index_is_checksum"),
     "file_facts": Crossing(READERS, "facts_parcel locate_arguments locate_results", "scope"),
     "response": Crossing(READERS, "validate_arguments", "text text_size"),

@@ -111,7 +111,7 @@ def test_commands_and_chats_show_findings_and_gaps(bench, tmp_path):
     admin, repo = bench.admin, bench.repository("docker")
     cli = Cli(tmp_path, f"http://127.0.0.1:{bench.node.api_port}").login()
     advisory, described = advise(admin, "printed"), image(admin, f"{repo}/web")
-    assert cli("package", "list", repo).split()[-1] == "unknown"
+    assert cli("package", "list", repo).split()[-2] == "unknown"
     assert "not checked: " in cli.err
     with Receiver() as chat:
         cli("webhook", "put", "chat", chat.url, "--format", "slack", "--event", "advisory_matched")
