@@ -437,3 +437,19 @@ json_t *span_json(struct span value)
 {
     return value.at ? tree_of(value, TREE_LEVELS) : NULL;
 }
+
+bool span_is_string(struct span value)
+{
+    return value.at && *value.at == '"';
+}
+
+const char *span_text(struct arena *a, struct span value)
+{
+    if (!span_is_string(value))
+        return NULL;
+    if (!memchr(value.at, '\\', value.size))
+        return arena_strndup(a, value.at + 1, value.size - 2);
+    const json_t *string = json_in(a, span_json(value));
+    const char *text = json_string_value(string);
+    return text && strlen(text) == json_string_length(string) ? text : NULL;
+}

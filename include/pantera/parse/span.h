@@ -11,6 +11,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "pantera/base/arena.h"
+
 enum { SPAN_DEPTH = 1024 };
 
 struct span {
@@ -39,5 +41,8 @@ bool span_object(struct span value);
 struct span span_get(struct span object, const char *key); /* the last member of that name */
 /* The tree of a value that span_read has validated, as a new reference. NULL: jansson cannot hold it. */
 json_t *span_json(struct span value);
+/* The content of a string, in the arena. NULL: the value is missing, is not a string, or contains a NUL. */
+const char *span_text(struct arena *a, struct span value);
+bool span_is_string(struct span value);
 
 #endif

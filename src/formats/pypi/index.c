@@ -7,6 +7,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/undated.h"
+#include "pantera/registry/cluster_version.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/entry_owners.h"
 #include "pantera/registry/stage.h"
@@ -20,10 +21,12 @@
 #define ACCEPT                                                                                               \
     "application/vnd.pypi.simple.v1+json, application/vnd.pypi.simple.v1+html;q=0.2, text/html;q=0.1"
 
+#define KEEPS_PATHS "paths " /* before a variant: page_request.keeps_paths */
+
 /* --- the page --- */
 
 /* Reads the strongest digest of a page's file. */
-static void digests_of(const json_t *hashes, struct digest_values *ret)
+static void digests_of(struct span hashes, struct digest_values *ret)
 {
     static const struct {
         const char *name;
@@ -38,9 +41,9 @@ static void digests_of(const json_t *hashes, struct digest_values *ret)
 
     ret->kinds = 0;
     for (size_t i = 0; i < sizeof known / sizeof *known && !ret->kinds; i++) {
-        const char *hex = json_string_value(json_object_get(hashes, known[i].name));
-        if (hex && strlen(hex) == 2 * known[i].size &&
-            hex_decode(hex, 2 * known[i].size, (char *)ret + known[i].offset))
+        struct span hex = span_get(hashes, known[i].name);
+        if (span_is_string(hex) && hex.size == 2 * known[i].size + strlen("\"\"") &&
+            hex_decode(hex.at + 1, 2 * known[i].size, (char *)ret + known[i].offset))
             ret->kinds = known[i].kind;
     }
 }
@@ -49,6 +52,11 @@ struct member {
     const struct document_request *request;
     const struct document_source *source;
 };
+
+static const char *path_of(const struct document_request *q, const struct page_entry *entry)
+{
+    return arena_printf(entry->scratch, "%s/%s/%s", q->package, entry->folder, entry->name);
+}
 
 /* Each file has its own owner, so one index can add wheels for further platforms to another's release. */
 static bool is_shown(const void *member, const struct page_entry *entry)
@@ -59,18 +67,33 @@ static bool is_shown(const void *member, const struct page_entry *entry)
     struct claimed_entry claimed = { .version = entry->version, .unit = entry->name, .digests = &digests };
 
     digests_of(entry->hashes, &digests);
-    claimed.path = arena_printf(q->arena, "%s/%s/%s", q->package, entry->folder, entry->name);
+    claimed.path = path_of(q, entry);
     return entry_claim(q->owners, s, &claimed) &&
            (!s->policy ||
             policy_judge_entry(s, entry->version, entry->released_ms, &digests, claimed.path).allowed);
 }
 
+/* The date that the cooldown has looked up for this very file. The version's other files can be younger. */
+static int64_t date_found(const void *member, const struct page_entry *entry)
+{
+    const struct member *m = member;
+    const char *path = path_of(m->request, entry);
+    const struct document_date *date = document_date_find(m->source, path);
+
+    if (!date)
+        date = document_date_find(m->source, entry->version);
+    return date && strcmp(date->path, path) == 0 ? date->released_ms : 0;
+}
+
 static enum err compose(const struct document_request *q, const struct document_source *sources,
                         unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
 {
-    struct page_request request = {
-        .base = q->base, .project = q->package, .variant = q->variant, .arena = q->arena
-    };
+    bool keeps_paths = strncmp(q->variant, KEEPS_PATHS, strlen(KEEPS_PATHS)) == 0;
+    struct page_request request = { .base = q->base,
+                                    .project = q->package,
+                                    .variant = q->variant + (keeps_paths ? strlen(KEEPS_PATHS) : 0),
+                                    .keeps_paths = keeps_paths,
+                                    .arena = q->arena };
     struct page_source *pages = arena_alloc(q->arena, (count + 1) * sizeof *pages);
     struct member *members = arena_alloc(q->arena, (count + 1) * sizeof *members);
 
@@ -82,9 +105,10 @@ static enum err compose(const struct document_request *q, const struct document_
                                          .url = sources[i].url,
                                          .ours = !sources[i].proxied,
                                          .allowed = sources[i].policy || q->owners ? is_shown : NULL,
+                                         .date = sources[i].date_count ? date_found : NULL,
                                          .policy = &members[i] };
     }
-    answer->content_type = page_content_type(q->variant);
+    answer->content_type = page_content_type(request.variant);
     answer->headers[0][0] = "Vary";
     answer->headers[0][1] = "Accept";
     answer->headers[1][0] = "Content-Security-Policy";
@@ -111,15 +135,15 @@ struct undated_page {
     struct undated_files files;
 };
 
-static bool undated_note(json_t *file, void *arg)
+static bool undated_note(const struct page_file *file, void *arg)
 {
     struct undated_page *page = arg;
     struct arena *a = page->arena;
     struct pypi_file parsed;
 
-    if (json_object_get(file, "upload-time"))
+    if (file->released_ms)
         return true;
-    const char *name = arena_strdup(a, json_get_text(file, "filename"));
+    const char *name = arena_strdup(a, file->name);
     bool is_regular = pypi_file_parse(a, page->project, name, &parsed);
     const char *version = is_regular ? parsed.version.text : pypi_odd_file_version(a, page->project, name);
     undated_add(&page->files, a, version,
@@ -135,10 +159,10 @@ static unsigned undated(const struct document_source *s, const struct document *
     struct page_text page;
     struct why why;
 
-    if (page_open(&page, s->data, s->size, s->content_type, s->url, &why) != OK)
+    if (page_is_dated(s->data, s->size) ||
+        page_open(&page, s->data, s->size, s->content_type, s->url, &why) != OK)
         return 0;
-    if (!page_is_dated(&page))
-        page_each(&page, undated_note, &found);
+    page_each(&page, undated_note, &found);
     page_close(&page);
     return undated_choose_files(s, &found.files, ret, room);
 }
@@ -184,6 +208,8 @@ void pypi_page(struct http_request *req, const struct repo *repo, const char *pr
                         "unsupported Accept header; this index supports only HTML and JSON (Simple API v1)");
         return;
     }
+    if (registry_cluster_has(worker_of(req)->registry, V0_8)) /* Older nodes cannot serve those paths. */
+        variant = arena_printf(&req->arena, KEEPS_PATHS "%s", variant);
     document_of(&req->arena, project, variant, &d);
     registry_document(req, repo, &d, reply_fail);
 }
@@ -216,31 +242,22 @@ static const char *metadata_url(struct arena *a, const char *url)
 static enum err locate(const struct document_source *index, const struct file_want *want, struct arena *a,
                        struct file_facts *ret, struct why *why)
 {
-    const char *name = strrchr(want->path, '/'), *url;
+    const char *name = path_file_name(want->path);
     bool metadata = want->path[0] == '.';
-    const json_t *hashes;
-    json_t *file;
     struct page_text page;
     enum err e = page_open(&page, index->data, index->size, index->content_type, index->url, why);
 
     if (e)
         return e;
-    name = name ? name + 1 : want->path;
-    file = page_file(&page, name);
-    url = json_string_value(json_object_get(file, "url"));
-    hashes = json_object_get(file, "hashes");
-    if (metadata && !(hashes = json_object_get(file, "core-metadata")))
-        hashes = json_object_get(file, "dist-info-metadata");
-    if (!url || !hashes || json_is_false(hashes)) {
-        e = fail(why, ERR_NOT_FOUND, "'%.150s' not found in the index", name);
-    } else {
-        ret->url = metadata ? metadata_url(a, url) : arena_strdup(a, url);
-        ret->released_ms = rfc3339_ms(json_string_value(json_object_get(file, "upload-time")));
-        digests_of(hashes, &ret->digests);
-    }
-    json_decref(file);
+    const struct page_file *file = page_find(&page, name, a);
     page_close(&page);
-    return e;
+    const char *url = file ? span_text(a, file->url) : NULL;
+    if (!url || (metadata && !file->metadata.at))
+        return fail(why, ERR_NOT_FOUND, "'%.150s' not found in the index", name);
+    ret->url = metadata ? metadata_url(a, url) : url;
+    ret->released_ms = file->released_ms;
+    digests_of(metadata ? file->metadata : file->hashes, &ret->digests);
+    return OK;
 }
 
 /* A quarantined project serves no files. In a group, one quarantined member is enough. */

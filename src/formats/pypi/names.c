@@ -192,3 +192,26 @@ const char *pypi_odd_file_version(struct arena *a, const char *project, const ch
         return "unknown";
     return file.version.text;
 }
+
+const char *pypi_file_project(struct arena *a, const char *file_name)
+{
+    struct pypi_file file;
+
+    if (pypi_file_kind(file_name) == PYPI_OTHER || strlen(file_name) > UINT8_MAX)
+        return NULL;
+    for (const char *dash = strchr(file_name, '-'); dash; dash = strchr(dash + 1, '-')) {
+        const char *name = arena_strndup(a, file_name, (size_t)(dash - file_name));
+        const char *project = pypi_name_normal(a, name);
+        if (pypi_name_valid(name) && pypi_file_parse(a, project, file_name, &file))
+            return project;
+    }
+    return NULL;
+}
+
+bool pypi_file_tells_project(struct arena *a, const char *file_name, const char *project)
+{
+    if (pypi_file_kind(file_name) == PYPI_WHEEL) /* Its name ends at the first dash. */
+        return true;
+    const char *told = pypi_file_project(a, file_name);
+    return told && strcmp(told, project) == 0;
+}

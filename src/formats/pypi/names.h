@@ -43,6 +43,11 @@ bool pypi_file_known(const char *file_name);
 /* Parses the name of a project's file (PEP 427, PEP 625, and older conventions). False: it contains
  * no version. */
 bool pypi_file_parse(struct arena *a, const char *project, const char *file_name, struct pypi_file *ret);
+/* The project of a wheel or an sdist, in normal form; or NULL. Old sdists such as "a-1-2.zip" are ambiguous,
+ * and get the shortest name. */
+const char *pypi_file_project(struct arena *a, const char *file_name);
+/* True if that gives `project`. The file must be one that pypi_file_parse accepts for the project. */
+bool pypi_file_tells_project(struct arena *a, const char *file_name, const char *project);
 /* The version by which policy judges a file that pypi_file_parse refuses; or "unknown", which its path has
  * in any case. pip also installs "lib-1.0.tar" and "lib-1.0-py3.9.tar.gz". */
 const char *pypi_odd_file_version(struct arena *a, const char *project, const char *file_name);

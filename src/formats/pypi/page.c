@@ -4,6 +4,7 @@
  * this server. */
 #include "src/formats/pypi/page.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "pantera/base/budget.h"
@@ -13,69 +14,14 @@
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/project.h"
 
-static bool segment_good(const char *name)
+/* Clients that understand a later version of the API would find files there which no policy has checked. */
+static bool lists_files(struct span value)
 {
-    size_t n = strlen(name);
-
-    if (n == 0 || n > 255 || name[0] == '.' || strchr(name, '/') || strchr(name, '\\'))
-        return false;
-    for (const char *c = name; *c; c++)
-        if ((unsigned char)*c < 32 || *c == 127)
-            return false;
-    return true;
-}
-
-static void texts_keep(json_t *object)
-{
-    const char *key;
-    json_t *value;
-    void *next;
-
-    json_object_foreach_safe (object, next, key, value)
-        if (!json_is_string(value))
-            json_object_del(object, key);
-}
-
-/* Removes values of other types than PEP 691 gives them. One such value makes uv refuse the whole page. */
-static void file_mend(json_t *file)
-{
-    static const char *const metadata_keys[] = { "core-metadata", "dist-info-metadata" };
-    const json_t *size = json_object_get(file, "size"), *yanked = json_object_get(file, "yanked");
-
-    if (!json_is_object(json_object_get(file, "hashes")))
-        json_object_set_new(file, "hashes", json_object());
-    texts_keep(json_object_get(file, "hashes"));
-    if (!json_is_integer(size) || json_integer_value(size) < 0)
-        json_object_del(file, "size");
-    if (!json_is_boolean(yanked) && !json_is_string(yanked))
-        json_object_del(file, "yanked");
-    if (!json_is_string(json_object_get(file, "requires-python")))
-        json_object_del(file, "requires-python");
-    if (!rfc3339_ms(json_string_value(json_object_get(file, "upload-time"))))
-        json_object_del(file, "upload-time");
-    for (size_t i = 0; i < sizeof metadata_keys / sizeof *metadata_keys; i++) {
-        json_t *metadata = json_object_get(file, metadata_keys[i]);
-        if (json_is_object(metadata))
-            texts_keep(metadata);
-        else if (!json_is_boolean(metadata))
-            json_object_del(file, metadata_keys[i]);
-    }
-}
-
-/* False for files whose name cannot be used in a path. They are left out. */
-static bool file_good(json_t *file)
-{
-    const char *name = json_string_value(json_object_get(file, "filename"));
-
-    if (!name || !segment_good(name))
-        return false;
-    file_mend(file);
-    return true;
+    return memmem(value.at, value.size, "\"url\"", strlen("\"url\"")) != NULL;
 }
 
 static bool open_json(struct page_text *p, const char *data, size_t size)
 {
-    static const char *const kept[] = { "name", "project-status", "releases" };
     struct span whole;
 
     if (!span_read(data, size, &whole))
@@ -84,9 +30,11 @@ static bool open_json(struct page_text *p, const char *data, size_t size)
     for (struct span key, value; span_next(&w, &key, &value);) {
         if (span_is(key, "files"))
             p->files = value;
-        for (size_t i = 0; i < sizeof kept / sizeof *kept; i++)
-            if (span_is(key, kept[i]))
-                json_object_set_new(p->head, kept[i], span_json(value));
+        else if (span_is(key, "name") || span_is(key, "project-status") || span_is(key, "releases"))
+            json_object_setn_new(p->head, key.at, key.size, span_json(value));
+        else if (!span_is(key, "versions") && !span_is(key, "meta") && !memchr(key.at, '\\', key.size) &&
+                 !lists_files(value))
+            json_object_setn_new(p->unknown, key.at, key.size, span_json(value));
     }
     return p->files.at && *p->files.at == '[';
 }
@@ -120,7 +68,7 @@ static bool is_for_people(const char *data, size_t size)
 enum err page_open(struct page_text *p, const char *data, size_t size, const char *content_type,
                    const char *url, struct why *why)
 {
-    *p = (struct page_text){ .head = json_object() };
+    *p = (struct page_text){ .head = json_object(), .unknown = json_object() };
     arena_init(&p->arena);
     if (content_type && strstr(content_type, "html") && !is_for_people(data, size)) {
         p->html = data;
@@ -136,23 +84,35 @@ enum err page_open(struct page_text *p, const char *data, size_t size, const cha
 void page_close(struct page_text *p)
 {
     json_decref(p->head);
+    json_decref(p->unknown);
     arena_release(&p->arena);
 }
 
-struct checked {
+struct file_walk {
     page_file_cb *each;
     void *arg;
+    struct arena scratch; /* reset for each file, because pages contain many */
+    struct buf link;      /* the current link of an HTML page, as JSON */
 };
 
-static bool each_checked(json_t *file, void *arg)
+static bool entry_visit(struct file_walk *walk, struct span entry)
 {
-    const struct checked *c = arg;
+    struct page_file file;
 
-    return !file_good(file) || c->each(file, c->arg);
+    arena_reset(&walk->scratch);
+    return !page_file_read(&walk->scratch, entry, &file) || walk->each(&file, walk->arg);
 }
 
-/* False if the file's text cannot contain the name. Parsing all files of a large page takes
- * seconds. */
+static bool link_visit(json_t *link, void *arg)
+{
+    struct file_walk *walk = arg;
+
+    buf_clear(&walk->link);
+    return json_write(&walk->link, link, 0) == OK &&
+           entry_visit(walk, (struct span){ walk->link.data, walk->link.length });
+}
+
+/* False if the file's text cannot contain the name. */
 static bool may_name(struct span file, const char *name)
 {
     return memmem(file.at, file.size, name, strlen(name)) || memchr(file.at, '\\', file.size);
@@ -161,18 +121,19 @@ static bool may_name(struct span file, const char *name)
 /* `name`: files with other names can be skipped; NULL: all files. */
 static void each_file(const struct page_text *p, const char *name, page_file_cb *each, void *arg)
 {
-    struct span_walk w = span_items(p->files);
-    struct checked c = { each, arg };
+    struct file_walk walk = { .each = each, .arg = arg };
+    struct span_walk items = span_items(p->files);
     struct span item;
     bool more = true;
 
+    arena_init(&walk.scratch);
+    buf_init(&walk.link, PAGE_BYTES);
     if (p->html)
-        page_html_each(p->html, p->size, p->base, each_checked, &c);
-    while (more && !budget_spent() && span_next_item(&w, &item)) {
-        json_t *file = !name || may_name(item, name) ? span_json(item) : NULL;
-        more = !file || each_checked(file, &c);
-        json_decref(file);
-    }
+        page_html_each(p->html, p->size, p->base, link_visit, &walk);
+    while (more && !budget_spent() && span_next_item(&items, &item))
+        more = (name && !may_name(item, name)) || entry_visit(&walk, item);
+    buf_free(&walk.link);
+    arena_release(&walk.scratch);
 }
 
 void page_each(const struct page_text *p, page_file_cb *each, void *arg)
@@ -180,38 +141,51 @@ void page_each(const struct page_text *p, page_file_cb *each, void *arg)
     each_file(p, NULL, each, arg);
 }
 
-bool page_is_dated(const struct page_text *p)
+/* Where the next value of that key begins, or NULL. `key` has its quotes. */
+static const char *value_find(const char *at, const char *end, const char *key)
 {
-    struct span_walk w = span_items(p->files);
+    at = memmem(at, (size_t)(end - at), key, strlen(key));
+    if (!at)
+        return NULL;
+    for (at += strlen(key); at < end && (*at == ':' || isspace((unsigned char)*at));)
+        at++;
+    return at < end ? at : NULL;
+}
 
-    for (struct span file; span_next_item(&w, &file);) {
-        struct span time = span_get(file, "upload-time");
-        char text[64] = "";
-        if (time.size > 2 && time.size < sizeof text)
-            memcpy(text, time.at + 1, time.size - 2); /* without the quotes */
-        if (!rfc3339_ms(text))
-            return false;
-    }
-    return !p->html;
+/* Counting is enough. If a strange page deceives it, its undated files are treated as being of unknown age. */
+bool page_is_dated(const char *data, size_t size)
+{
+    const char *end = data + size;
+    size_t files = 0, times = 0;
+
+    for (const char *at = data; (at = value_find(at, end, "\"filename\""));)
+        files++;
+    for (const char *at = data; (at = value_find(at, end, "\"upload-time\""));)
+        times += end - at > 1 && at[0] == '"' && isdigit((unsigned char)at[1]);
+    return files > 0 && times == files;
 }
 
 struct search {
     const char *name;
-    json_t *found;
+    struct arena *arena;
+    struct page_file *found;
 };
 
-static bool is_searched(json_t *file, void *arg)
+static bool is_searched(const struct page_file *file, void *arg)
 {
     struct search *s = arg;
 
-    if (strcmp(json_string_value(json_object_get(file, "filename")), s->name) == 0)
-        s->found = json_incref(file);
-    return !s->found;
+    if (strcmp(file->name, s->name) != 0)
+        return true;
+    struct span copy = { arena_memdup(s->arena, file->whole.at, file->whole.size), file->whole.size };
+    s->found = arena_alloc(s->arena, sizeof *s->found);
+    check(page_file_read(s->arena, copy, s->found));
+    return false;
 }
 
-json_t *page_file(const struct page_text *p, const char *file_name)
+const struct page_file *page_find(const struct page_text *p, const char *file_name, struct arena *a)
 {
-    struct search s = { file_name, NULL };
+    struct search s = { file_name, a, NULL };
 
     each_file(p, file_name, is_searched, &s);
     return s.found;
@@ -231,8 +205,7 @@ struct join {
     const struct page_request *q;
     const struct page_source *source; /* the source of the current files */
     json_t *head, *seen, *versions, *seen_versions;
-    json_t *files; /* for a legacy page, which is not written file by file */
-    struct buf *out;
+    struct buf *out; /* a legacy page is made from a list of its files, which is written here first */
     unsigned count;
     bool legacy;
     bool sizes;           /* all files have a size */
@@ -240,32 +213,29 @@ struct join {
 };
 
 /* The version of a file, as used in its path. */
-static const char *version_of(struct join *j, const struct page_source *s, const json_t *file)
+static const char *version_of(struct join *j, const struct page_file *file)
 {
-    const char *said = json_string_value(json_object_get(file, "version"));
+    const char *said = j->source->ours ? span_text(&j->scratch, file->version) : NULL;
     struct pypi_file parsed;
 
-    if (s->ours && said)
+    if (said)
         return said;
-    return pypi_file_parse(&j->scratch, j->q->project, json_string_value(json_object_get(file, "filename")),
-                           &parsed)
-               ? parsed.version.text
-               : "unknown";
+    return pypi_file_parse(&j->scratch, j->q->project, file->name, &parsed) ? parsed.version.text : "unknown";
 }
 
-static bool allowed(struct join *j, const struct page_source *s, const json_t *file, const char *version)
+static struct page_entry entry_of(struct join *j, const struct page_file *file)
 {
-    if (!s->allowed)
-        return true;
-    struct page_entry entry = { .name = json_get_text(file, "filename"),
+    const char *version = version_of(j, file);
+    struct page_entry entry = { .name = file->name,
                                 .folder = version,
                                 .version = version,
-                                .released_ms =
-                                    rfc3339_ms(json_string_value(json_object_get(file, "upload-time"))),
-                                .hashes = json_object_get(file, "hashes") };
+                                .released_ms = file->released_ms,
+                                .hashes = file->hashes,
+                                .scratch = &j->scratch };
+
     if (strcmp(version, "unknown") == 0)
         entry.version = pypi_odd_file_version(&j->scratch, j->q->project, entry.name);
-    return s->allowed(s->policy, &entry);
+    return entry;
 }
 
 static void copy(json_t *to, const json_t *from, const char *key)
@@ -276,60 +246,47 @@ static void copy(json_t *to, const json_t *from, const char *key)
         json_object_set(to, key, value);
 }
 
-/* One hash for each file: uv copies all hashes into its lock file, and pip refuses lock files with weak ones
- * like md5. PEP 691 wants names of hashlib, which blake2b_256 is not. Old indexes may only know weak hashes:
- * Pantera compares the file with them, and clients get none. */
-static void copy_hash(json_t *entry, const json_t *file)
+/* Relative to the repository. A path of the upstream has no project, so the file's name must tell it. */
+static const char *path_of(struct join *j, const struct page_file *file, const char *version)
 {
-    static const char *const good[] = { "sha256", "sha512", "sha384" };
-    json_t *all = json_object_get(file, "hashes"), *hashes = json_object();
+    struct arena *a = &j->scratch;
+    const char *name = percent_encode(a, file->name, false);
+    const char *folders = j->q->keeps_paths && !j->source->ours ? page_file_folders(a, file) : NULL;
 
-    for (size_t i = 0; i < sizeof good / sizeof *good && !json_object_size(hashes); i++)
-        copy(hashes, all, good[i]);
-    json_object_set_new(entry, "hashes", hashes);
+    if (folders && strcmp(version, "unknown") != 0 && pypi_file_tells_project(a, file->name, j->q->project))
+        return arena_printf(a, "packages/%s%s", folders, name);
+    return arena_printf(a, "%s/%s/%s", percent_encode(a, j->q->project, false),
+                        percent_encode(a, version, false), name);
 }
 
-/* The fields of a file that clients get, with its URL here. */
-static json_t *entry_of(struct join *j, const json_t *file, const char *version)
+static void join_entry(struct join *j, const struct page_file *file, const struct page_entry *entry)
 {
-    const char *name = json_string_value(json_object_get(file, "filename"));
-    json_t *entry = json_object(), *metadata = json_object_get(file, "core-metadata");
+    const struct page_source *s = j->source;
     struct arena *a = &j->scratch;
+    const char *path = path_of(j, file, entry->folder);
+    struct listed_file listed = { .file = file, .url = arena_printf(a, "../../%s", path) };
+    int64_t found_ms = !file->released_ms && s->date ? s->date(s->policy, entry) : 0;
+    char time[32];
 
-    if (!metadata)
-        metadata = json_object_get(file, "dist-info-metadata");
-    json_object_set_new(entry, "filename", json_string(name));
-    json_object_set_new(
-        entry, "url",
-        json_string(arena_printf(a, "../../%s/%s/%s", percent_encode(a, j->q->project, false),
-                                 percent_encode(a, version, false), percent_encode(a, name, false))));
     if (j->legacy)
-        json_object_set_new(entry, "version", json_string(version));
-    if (j->legacy) /* has all digests, as on PyPI */
-        copy(entry, file, "hashes");
-    else
-        copy_hash(entry, file);
-    copy(entry, file, "requires-python");
-    copy(entry, file, "size");
-    copy(entry, file, "upload-time");
-    copy(entry, file, "yanked");
-    /* PEP 714: only HTML may repeat this under the old name. In JSON, that name crashes Debian 12's pip. */
-    if (metadata && !json_is_false(metadata) && !json_is_null(metadata))
-        json_object_set(entry, "core-metadata", metadata);
-    if (json_is_true(json_object_get(file, "provenance")))
-        json_object_set_new(
-            entry, "provenance",
-            json_string(arena_printf(a, "%s/%s/%s/%s.provenance", j->q->base,
-                                     percent_encode(a, j->q->project, false),
-                                     percent_encode(a, version, false), percent_encode(a, name, false))));
-    return entry;
+        listed.version = entry->folder;
+    if (span_is(file->provenance, "true"))
+        listed.provenance = arena_printf(a, "%s/%s.provenance", j->q->base, path);
+    if (found_ms > 0)
+        listed.upload_time = clock_rfc3339(found_ms, time);
+    page_write_file(&listed, j->legacy ? "json" : j->q->variant, j->count == 0, a, j->out);
+    j->sizes = j->sizes && file->size.at;
+    j->count++;
 }
 
 /* Merges the other fields of pages. The first page that has a field wins. */
-static void join_head(struct join *j, const struct page_source *s, const json_t *head)
+static void join_head(struct join *j, const struct page_source *s, const struct page_text *page)
 {
+    const json_t *head = page->head;
     json_t *all = json_object_get(j->head, "releases");
 
+    if (!j->legacy)
+        json_object_update_missing(j->head, page->unknown);
     if (project_status(head, NULL) && !json_object_get(j->head, "project-status"))
         copy(j->head, head, "project-status");
     if (!j->legacy || !s->ours)
@@ -341,28 +298,18 @@ static void join_head(struct join *j, const struct page_source *s, const json_t 
         copy(j->head, head, "name");
 }
 
-static void join_entry(struct join *j, json_t *entry)
-{
-    j->sizes = j->sizes && json_is_integer(json_object_get(entry, "size"));
-    if (j->legacy)
-        json_array_append(j->files, entry);
-    else
-        page_write_file(entry, j->q->variant, j->count == 0, j->out);
-    j->count++;
-    json_decref(entry);
-}
-
-static bool join_file(json_t *file, void *arg)
+static bool join_file(const struct page_file *file, void *arg)
 {
     struct join *j = arg;
-    const char *name = json_string_value(json_object_get(file, "filename")), *version;
+    const struct page_source *s = j->source;
 
     arena_reset(&j->scratch);
-    version = version_of(j, j->source, file);
-    if (json_object_get(j->seen, name) || !allowed(j, j->source, file, version))
+    const struct page_entry entry = entry_of(j, file);
+    const char *version = entry.folder;
+    if (json_object_get(j->seen, file->name) || (s->allowed && !s->allowed(s->policy, &entry)))
         return true;
-    json_object_set_new(j->seen, name, json_true());
-    join_entry(j, entry_of(j, file, version));
+    json_object_set_new_nocheck(j->seen, file->name, json_true());
+    join_entry(j, file, &entry);
     if (strcmp(version, "unknown") != 0 && !json_object_get(j->seen_versions, version)) {
         json_object_set_new(j->seen_versions, version, json_true());
         json_array_append_new(j->versions, json_string(version));
@@ -377,7 +324,9 @@ static enum err join_write(struct join *j, const struct page_text *pages, const 
 
     if (!json_object_get(j->head, "name"))
         json_object_set_new(j->head, "name", json_string(j->q->project));
-    if (!j->legacy)
+    if (j->legacy)
+        (void)buf_puts(j->out, "[");
+    else
         page_write_begin(j->head, variant, j->out);
     for (unsigned i = 0; i < count; i++) {
         const char *status = pages[i].head ? project_status(pages[i].head, NULL) : NULL;
@@ -386,7 +335,12 @@ static enum err join_write(struct join *j, const struct page_text *pages, const 
             page_each(&pages[i], join_file, j);
     }
     if (j->legacy) {
-        json_object_set(j->head, "files", j->files);
+        if (buf_puts(j->out, "]") != OK)
+            return buf_err(j->out);
+        json_t *files = json_read(j->out->data, j->out->length, JSON_ALLOW_NUL, NULL);
+        if (json_object_set_new(j->head, "files", files) != 0)
+            return fail(why, ERR_TOO_BIG, "the project has too many files for this API; use /simple/");
+        buf_clear(j->out);
         return page_write_legacy(j->head, j->q->base, space ? space + 1 : NULL, j->q->arena, j->out, why);
     }
     json_object_set(j->head, "versions", j->versions);
@@ -402,7 +356,6 @@ enum err page_compose(const struct page_request *q, const struct page_source *so
 {
     struct join j = { .q = q,
                       .head = json_object(),
-                      .files = json_array(),
                       .seen = json_object(),
                       .versions = json_array(),
                       .seen_versions = json_object(),
@@ -422,7 +375,7 @@ enum err page_compose(const struct page_request *q, const struct page_source *so
             continue;
         }
         good++;
-        join_head(&j, s, pages[i].head);
+        join_head(&j, s, &pages[i]);
     }
     if (!good || failed)
         e = failed ? failed : ERR_NOT_FOUND;
@@ -433,7 +386,6 @@ enum err page_compose(const struct page_request *q, const struct page_source *so
             page_close(&pages[i]);
     arena_release(&j.scratch);
     json_decref(j.head);
-    json_decref(j.files);
     json_decref(j.seen);
     json_decref(j.versions);
     json_decref(j.seen_versions);

@@ -10,13 +10,14 @@
 #include "pantera/base/arena.h"
 #include "pantera/base/buf.h"
 #include "pantera/base/limits.h"
-#include "pantera/parse/span.h"
+#include "src/formats/pypi/page_file.h"
 
 #define PAGE_BYTES MIB(192) /* per index: more than 200,000 files */
 
 /* A page is read file by file, because 200,000 files would need a gigabyte as a tree. */
 struct page_text {
-    json_t *head; /* "name", "project-status", "releases", if the page has them */
+    json_t *head;    /* "name", "project-status", "releases", if the page has them */
+    json_t *unknown; /* the keys that clients get as they are */
     /* private */
     struct span files;       /* if the page is JSON */
     const char *html, *base; /* if the page is HTML; base: the URL that links are relative to */
@@ -28,28 +29,38 @@ struct page_text {
 enum err page_open(struct page_text *p, const char *data, size_t size, const char *content_type,
                    const char *url, struct why *why);
 void page_close(struct page_text *p);
-/* Gets each file as an object of PEP 691, which has at least the text "filename" and the object
- * "hashes"; borrowed. Return false to stop. */
-typedef bool page_file_cb(json_t *file, void *arg);
+/* Borrows the file. Return false to stop. */
+typedef bool page_file_cb(const struct page_file *file, void *arg);
 void page_each(const struct page_text *p, page_file_cb *each, void *arg);
-/* True if the page is JSON and gives a time for each file. Much quicker than reading the files. */
-bool page_is_dated(const struct page_text *p);
-/* Finds a file by name. Returns a new reference; NULL: not found. */
-json_t *page_file(const struct page_text *p, const char *file_name);
+/* True if the page is JSON and gives a time for each file. Much quicker than opening it. */
+bool page_is_dated(const char *data, size_t size);
+/* Finds a file by name. The result is in the arena; NULL: not found. */
+const struct page_file *page_find(const struct page_text *p, const char *file_name, struct arena *a);
 
 /* page_html.c. Adds to `head` and returns the URL that links are relative to: the page's <base>,
  * otherwise `url` ("": unknown). The result is in the arena. */
 const char *page_html_head(const char *data, size_t size, const char *url, json_t *head, struct arena *a);
-void page_html_each(const char *data, size_t size, const char *base, page_file_cb *each, void *arg);
+/* Gets each link as an object of PEP 691; borrowed. Return false to stop. */
+typedef bool page_link_cb(json_t *file, void *arg);
+void page_html_each(const char *data, size_t size, const char *base, page_link_cb *each, void *arg);
 
 /* True if the file is yanked. *ret_reason: can be NULL. */
 bool page_yanked(const json_t *file, const char **ret_reason);
 
+/* A file as clients get it. */
+struct listed_file {
+    const struct page_file *file;
+    const char *url;         /* encoded */
+    const char *provenance;  /* its URL, or NULL */
+    const char *upload_time; /* for a file without one; or NULL */
+    const char *version;     /* only for legacy pages, which also get all hashes */
+};
 /* Writes a project's page (PEP 691, "Project Detail") in three steps. `variant`: "json", "html", or
  * "html-v1" (the HTML media type of PEP 691). `head`: "name", optionally "project-status"; for
  * page_write_end also "versions" and "meta". */
 void page_write_begin(const json_t *head, const char *variant, struct buf *ret);
-void page_write_file(const json_t *file, const char *variant, bool first, struct buf *ret);
+void page_write_file(const struct listed_file *listed, const char *variant, bool first, struct arena *scratch,
+                     struct buf *ret);
 void page_write_end(const json_t *head, const char *variant, struct buf *ret);
 const char *page_content_type(const char *variant);
 /* legacy.c: writes a version as PyPI's own JSON API does. `version` NULL: the newest. NOT_FOUND: no
@@ -62,7 +73,8 @@ struct page_entry {
     const char *name, *folder; /* of the file; the folder is its version, or "unknown" */
     const char *version;
     int64_t released_ms; /* 0: unknown */
-    const json_t *hashes;
+    struct span hashes;
+    struct arena *scratch; /* is reset after this entry */
 };
 
 /* Merges pages. If several have a file of the same name, the first wins. */
@@ -73,15 +85,16 @@ struct page_source {
     const char *url;          /* where the page came from; NULL: unknown */
     bool ours;                /* our own document (project.h), which has the version of each file */
     bool (*allowed)(const void *policy, const struct page_entry *entry); /* NULL: all files are shown */
+    int64_t (*date)(const void *policy, const struct page_entry *entry); /* for undated files; or NULL */
     const void *policy;
 };
 struct page_request {
     const char *base;              /* URL of the repository */
     const char *project, *variant; /* variant: as for page_write_*, or "legacy", "legacy <version>" */
+    bool keeps_paths;              /* files of upstreams are linked below "packages/" (page_file_folders) */
     struct arena *arena;
 };
-/* NOT_FOUND: no
- * sources. */
+/* NOT_FOUND: no sources. */
 enum err page_compose(const struct page_request *q, const struct page_source *sources, unsigned count,
                       struct buf *ret, struct why *why);
 

@@ -376,7 +376,7 @@ const char *page_html_head(const char *data, size_t size, const char *url, json_
     return base ? base : arena_strdup(a, url);
 }
 
-void page_html_each(const char *data, size_t size, const char *base, page_file_cb *each, void *arg)
+void page_html_each(const char *data, size_t size, const char *base, page_link_cb *each, void *arg)
 {
     struct scan s = { data, data + size };
     struct arena scratch; /* reset for each tag, because pages contain many */

@@ -3,6 +3,7 @@
  *
  *     simple/                          all projects          simple/<project>/   a project's files
  *     <project>/<version>/<file>       the file; with ".metadata" appended, its metadata (PEP 658)
+ *     packages/<any folders>/<file>    the same, as an upstream spells the path
  *     pypi/<project>[/<version>]/json  a version's metadata
  *     v1/query, v1/querybatch, v1/vulns/<id>   audits, as in OSV's API
  *     POST / or legacy/                an upload */
@@ -117,12 +118,30 @@ static void get_simple(struct http_request *req, const struct repo *repo, const 
                                         *req->query ? arena_printf(&req->arena, "?%s", req->query) : ""));
 }
 
+/* False if the path does not have that form. Only the file's name counts. */
+static bool get_by_upstream_path(struct http_request *req, const struct repo *repo, const char *path)
+{
+    struct arena *a = &req->arena;
+    struct pypi_file file;
+
+    if (strncmp(path, "packages/", strlen("packages/")) != 0)
+        return false;
+    const char *name = path_file_name(path), *described = text_without_suffix(a, name, ".metadata");
+    const char *project = pypi_file_project(a, described ? described : name);
+    if (!project || !pypi_file_parse(a, project, described ? described : name, &file))
+        return false;
+    pypi_file(req, repo, project, file.version.text, name);
+    return true;
+}
+
 static void pypi_get(struct http_request *req, const struct repo *repo, const char *path)
 {
     const char *s[SEGMENTS] = { "", "", "", "" };
     bool slash;
     unsigned n = split(&req->arena, path, s, &slash);
 
+    if (get_by_upstream_path(req, repo, path))
+        return;
     if (!*path) {
         pypi_redirect(req, arena_printf(&req->arena, "%ssimple/", here(req)));
     } else if (n == 1 && strcmp(s[0], "simple") == 0) {

@@ -15,9 +15,9 @@
 #define LONG "opentelemetry_instrumentation_aws_lambda-0."
 
 /* The files of a page, by their names. */
-static bool keep(json_t *file, void *arg)
+static bool keep(const struct page_file *file, void *arg)
 {
-    json_object_set(arg, json_string_value(json_object_get(file, "filename")), file);
+    json_object_set_new(arg, file->name, span_json(file->whole));
     return true;
 }
 

@@ -37,9 +37,9 @@ static int teardown(void **state)
 }
 
 /* The files of a page, by their names. */
-static bool keep(json_t *file, void *arg)
+static bool keep(const struct page_file *file, void *arg)
 {
-    json_object_set(arg, json_string_value(json_object_get(file, "filename")), file);
+    json_object_set_new(arg, file->name, span_json(file->whole));
     return true;
 }
 
@@ -280,7 +280,6 @@ static void pages_of_very_many_files_are_read(void **state)
     struct buf b;
     struct why why = { "" };
     struct page_text page;
-    json_t *file;
 
     buf_init(&b, PAGE_BYTES);
     for (unsigned i = 0; i < FILES; i++)
@@ -288,10 +287,8 @@ static void pages_of_very_many_files_are_read(void **state)
                          i);
     (void)buf_puts(&b, "]}");
     assert_int_equal(page_open(&page, b.data, b.length, NULL, NULL, &why), OK);
-    file = page_file(&page, "lib-59999.zip");
-    assert_string_equal(json_string_value(json_object_get(file, "url")), "u59999");
-    assert_null(page_file(&page, "lib-60000.zip"));
-    json_decref(file);
+    assert_string_equal(span_text(&a, page_find(&page, "lib-59999.zip", &a)->url), "u59999");
+    assert_null(page_find(&page, "lib-60000.zip", &a));
     page_close(&page);
     buf_free(&b);
 }
@@ -331,7 +328,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(only_strong_hashes_are_offered, setup, teardown),
         cmocka_unit_test_setup_teardown(the_first_source_of_a_file_counts, setup, teardown),
         cmocka_unit_test_setup_teardown(projects_change, setup, teardown),
-        cmocka_unit_test(pages_of_very_many_files_are_read),
+        cmocka_unit_test_setup_teardown(pages_of_very_many_files_are_read, setup, teardown),
         cmocka_unit_test(clients_get_the_form_they_like),
     };
 

@@ -15,15 +15,6 @@ enum { NESTING_MAX = 32, WRAPPERS_MAX = 6 };
 
 /* --- JSON values that can be missing --- */
 
-static const char *span_text(struct arena *a, struct span value)
-{
-    if (!value.at || *value.at != '"')
-        return NULL;
-    if (!memchr(value.at, '\\', value.size))
-        return arena_strndup(a, value.at + 1, value.size - 2);
-    return json_string_value(json_in(a, span_json(value)));
-}
-
 /* A missing member counts as null. */
 static struct span member(struct span object, const char *key)
 {
