@@ -1,18 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Compresses a composed document when the first client accepts that. The result is a document of the same
  * cache, whose key is the digest of the text. So an index that is composed again with equal bytes is not
- * compressed again. */
+ * compressed again. A client waits for this, so it uses ISA-L, which is several times as fast as zlib. */
+#include <isa-l/igzip_lib.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include <zlib.h>
 
 #include "pantera/base/work.h"
 #include "src/registry/index/compose.h"
 
-enum { GZIP_WINDOW = 15 + 16, MEMORY_LEVEL = 8, STEP = 64 << 10 };
+enum { STEP = 64 << 10 };
 #define PACKED_FROM KIB(1)
-#define HURRY_FROM MIB(32) /* clients wait for the first result, so a huge text gets a faster level */
 
 struct packing {
     struct work work;
@@ -20,7 +19,8 @@ struct packing {
     const char *folder;
     struct spool spool;
     struct buf out;
-    z_stream z;
+    struct isal_zstream z;
+    uint8_t tables[ISAL_DEF_LVL1_DEFAULT];
     char in[STEP];
 };
 
@@ -42,16 +42,17 @@ static enum err piece_pack(struct packing *p, size_t from, size_t size)
 
     if (text->file && pread(text->file->fd, p->in, size, (off_t)(text->offset + from)) != (ssize_t)size)
         return ERR_IO;
-    p->z.next_in = (Bytef *)(text->file ? p->in : text->data + from);
-    p->z.avail_in = (uInt)size;
+    p->z.next_in = (uint8_t *)(text->file ? p->in : text->data + from);
+    p->z.avail_in = (uint32_t)size;
+    p->z.end_of_stream = from + size == text->size;
     do {
         if (buf_reserve(&p->out, STEP, &room) != OK)
             return ERR_TOO_BIG;
-        p->z.next_out = (Bytef *)room;
+        p->z.next_out = (uint8_t *)room;
         p->z.avail_out = STEP;
-        check(deflate(&p->z, from + size == text->size ? Z_FINISH : Z_NO_FLUSH) != Z_STREAM_ERROR);
+        check(isal_deflate(&p->z) == COMP_OK);
         buf_advance(&p->out, STEP - p->z.avail_out);
-    } while (p->z.avail_out == 0);
+    } while (p->z.end_of_stream ? p->z.internal_state.state != ZSTATE_END : p->z.avail_in > 0);
     spool_drain(&p->spool, &p->out);
     return p->spool.err;
 }
@@ -60,16 +61,18 @@ static void pack_run(struct work *work)
 {
     struct packing *p = container_of(work, struct packing, work);
     size_t size = p->text->size;
-    int level = size < HURRY_FROM ? Z_DEFAULT_COMPRESSION : Z_BEST_SPEED;
     enum err e = OK;
 
     buf_init(&p->out, MIB(64));
     int fd = size >= SPOOL_FROM ? spool_file_open(p->folder) : -1;
     p->spool.fd = fd; /* the spool forgets it if the volume is full */
-    check(deflateInit2(&p->z, level, Z_DEFLATED, GZIP_WINDOW, MEMORY_LEVEL, Z_DEFAULT_STRATEGY) == Z_OK);
+    isal_deflate_init(&p->z);
+    p->z.gzip_flag = IGZIP_GZIP;
+    p->z.level = 1;
+    p->z.level_buf = p->tables;
+    p->z.level_buf_size = sizeof p->tables;
     for (size_t from = 0; from < size && e == OK; from += STEP)
         e = piece_pack(p, from, size - from < STEP ? size - from : STEP);
-    deflateEnd(&p->z);
     spool_finish(&p->spool, &p->out);
     composed_set_error(p->packed, e ? e : p->spool.err, &(struct why){ "" });
     if (p->packed->err == OK)
