@@ -76,6 +76,9 @@ struct meta_reader {
     int schema;              /* as meta_reader_schema has read it last */
     enum { SHARING_OFF, SHARING_ON, SHARING_BEGUN } sharing; /* meta_reader_share */
     uint64_t sharing_stamp;                                  /* GEN_COMMIT when its transaction began */
+    /* A snapshot uses the shared transaction, which is not renewed from its first query until its end. */
+    unsigned shared_snapshots;
+    bool is_frozen;
 };
 
 /* Ends the process, because the disk or the replica is damaged. */

@@ -139,6 +139,8 @@ struct meta *meta_open(const char *dir)
     struct meta *m = calloc(1, sizeof *m);
     check(m != NULL);
     sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0); /* avoids a global lock per allocation */
+    /* Otherwise each temporary table, such as the list of an IN, begins by preparing twenty pages. */
+    sqlite3_config(SQLITE_CONFIG_PAGECACHE, NULL, 0, 0);
     connections_use_reserve();
     m->budget = write_budget_default;
     m->dir = strdup(dir);

@@ -95,6 +95,7 @@ static void reader_execute(struct meta_reader *r, const char *text)
 
 void meta_reader_share(struct meta_reader *r, bool share)
 {
+    check(!r->shared_snapshots);
     if (r->sharing == SHARING_BEGUN)
         reader_execute(r, "COMMIT");
     r->sharing = share && sqlite3_get_autocommit(r->connection.db) ? SHARING_ON : SHARING_OFF;
@@ -135,8 +136,10 @@ struct sql *sql_read(struct meta_reader *r, const char *text)
 {
     if (r->txn)
         return sql_txn(r->txn, text);
-    if (r->sharing != SHARING_OFF)
+    if (r->sharing != SHARING_OFF && !r->is_frozen) {
         shared_transaction_renew(r);
+        r->is_frozen = r->shared_snapshots > 0 && r->sharing == SHARING_BEGUN;
+    }
     return find(&r->connection, text);
 }
 
@@ -324,13 +327,18 @@ struct arena *txn_arena(struct txn *t)
 
 void sql_snapshot_begin(struct meta_reader *r)
 {
-    meta_reader_share(r, false);
-    reader_execute(r, "SAVEPOINT snapshot");
+    if (r->sharing != SHARING_OFF)
+        r->shared_snapshots++;
+    else
+        reader_execute(r, "SAVEPOINT snapshot");
 }
 
 void sql_snapshot_end(struct meta_reader *r)
 {
-    reader_execute(r, "RELEASE snapshot");
+    if (!r->shared_snapshots)
+        reader_execute(r, "RELEASE snapshot");
+    else if (--r->shared_snapshots == 0)
+        r->is_frozen = false;
 }
 
 const char *sql_like(struct arena *a, const char *q)

@@ -208,6 +208,17 @@ static void a_shared_transaction_sees_every_commit(void **state)
     sql_end(outer);
     assert_int_equal(users_count(r), 2);
 
+    sql_snapshot_begin(r);
+    user_commit(p, "carol");
+    assert_int_equal(users_count(r), 3); /* a snapshot begins with its first query */
+    sql_snapshot_begin(r);
+    user_commit(p, "dave");
+    sql_snapshot_end(r);
+    assert_int_equal(users_count(r), 3);
+    sql_snapshot_end(r);
+    assert_int_equal(users_count(r), 4);
+    assert_int_equal(sqlite3_txn_state(r->connection.db, NULL), SQLITE_TXN_READ); /* it is still shared */
+
     meta_reader_share(r, false);
     assert_int_equal(sqlite3_txn_state(r->connection.db, NULL), SQLITE_TXN_NONE);
     meta_reader_close(r);
