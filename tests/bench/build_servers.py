@@ -19,6 +19,7 @@ from build_upstream import INDEX_TTL_MINUTES
 from distant_bucket import DistantBucket
 from fake_clock import Clock
 from formats import put_repo
+from growth import cpu_seconds
 from load import DIR, bearer
 from npm_clients import installed
 from pantera import free_port, wait_until
@@ -109,6 +110,10 @@ class Server(contextlib.ExitStack):
         """The context of one build."""
         return contextlib.nullcontext()
 
+    def cpu_seconds(self):
+        """What the server has used so far. None: it is not measured."""
+        return None
+
     def url(self, _node):
         return f"http://127.0.0.1:{self.port}/"
 
@@ -134,6 +139,7 @@ class Pantera(Server):
                 del node.config["log"]  # the access log is on by default
                 node.env.update(self.clock.env)
             leader = cluster.start().leader()
+            self.nodes = cluster.nodes
             self.followers, self.bucket_requests = cluster.others(leader), relay.requests
             self.configure(leader)
             self.settle()
@@ -161,6 +167,9 @@ class Pantera(Server):
     def turn(self):
         yield
         self.settle()
+
+    def cpu_seconds(self):
+        return sum(cpu_seconds(node.process.pid) + node.sandbox_seconds() for node in self.nodes)
 
     def url(self, node):
         return f"http://127.0.0.1:{self.followers[node].port}/all/"

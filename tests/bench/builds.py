@@ -8,7 +8,7 @@ servers, which take turns at three builds:
     second         everything is cached, but Pantera's client uses another node
     next morning   on that node again; every index has expired, and package files are still cached
 
-Both nodes are followers. Request counts include the background work that follows a build.
+Both nodes are followers. Request counts and processor time include the background work that follows a build.
 To expire the indexes, libfaketime moves the wall clock of every server except Nexus.
 """
 
@@ -33,6 +33,7 @@ def timed_build(label, project, server, node=0):
     folder = new_folder()
     server.upstream.log.clear()
     server.bucket_requests.clear()
+    cpu_before = server.cpu_seconds()
     with server.turn():
         began = time.monotonic()
         project.build(folder, server.url(node), server.token)
@@ -41,6 +42,9 @@ def timed_build(label, project, server, node=0):
     if isinstance(server, Pantera):
         counts.update(bucket_gets=server.bucket_requests["GET"], bucket_puts=server.bucket_requests["PUT"])
     requests = ", ".join(f"{count} {COUNTS[key]}" for key, count in counts.items())
+    if cpu_before is not None:
+        counts["cpu_seconds"] = round(server.cpu_seconds() - cpu_before, 2)
+        requests += f", {counts['cpu_seconds']} s of processor time"
     say(f"{label}, {server.name}: {seconds:.2f} s, {requests}")
     return {"seconds": round(seconds, 3), **counts}
 
@@ -101,12 +105,14 @@ def measure(name, project):
 def cells(row):
     ratios = row.get("ratios")
     relative = [f"{row['ratio']:.2f}", f"{min(ratios):.2f} to {max(ratios):.2f}"] if ratios else ["", ""]
-    return [f"{row['seconds']:.2f}", *relative, *(f"{row[key]:.0f}" if key in row else "" for key in COUNTS)]
+    cpu = f"{row['cpu_seconds']:.2f}" if "cpu_seconds" in row else ""
+    counts = [f"{row[key]:.0f}" if key in row else "" for key in COUNTS]
+    return [f"{row['seconds']:.2f}", *relative, cpu, *counts]
 
 
 def print_builds(result):
     labels = ["project", "build", "server"]
-    lines = [[*labels, "seconds", "ratio to nginx", "range", *COUNTS.values()]]
+    lines = [[*labels, "seconds", "ratio to nginx", "range", "servers' CPU seconds", *COUNTS.values()]]
     for name, project in result.items():
         for build, servers in project.items():
             lines += [[name, build, server, *cells(row)] for server, row in servers.items()]
