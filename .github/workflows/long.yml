@@ -1,9 +1,11 @@
 # The long tier, with one job for each shard. It runs every night, and before a release is published.
+# Once a week, it runs the shard `newest` instead, which tries the latest release of each client.
 name: long
 
 on:
   schedule:
     - cron: "17 2 * * *"
+    - cron: "17 12 * * 1"
   workflow_dispatch:
   workflow_call:
 
@@ -25,8 +27,11 @@ jobs:
         with:
           persist-credentials: false
       - id: list
+        env:
+          IS_WEEKLY: ${{ github.event.schedule == '17 12 * * 1' }}
         run: |
-          names=$(scripts/test --list-shards)
+          names=newest
+          [ "$IS_WEEKLY" = true ] || names=$(scripts/test --list-shards)
           shards=$(jq --null-input --raw-input --compact-output '[inputs]' <<<"$names")
           echo "shards=$shards" >>"$GITHUB_OUTPUT"
 

@@ -14,7 +14,7 @@ from . import interrupt, machine, names, parts, report
 from .parts import Tier
 from .plans import Planner, Step, UsageError
 from .report import Part, Result
-from .shards import SHARDS
+from .shards import NEWEST, SHARDS
 
 TIERS = ("full", "long", "all")
 COMMANDS = """\
@@ -26,7 +26,7 @@ scripts/test long --shard SHARD  one shard of the long tests; repeat the option 
 scripts/test all [NAME...]       the full tier and the long one
 
 --resume       leaves out what has already passed with the same sources
---list-shards  prints the names of the shards
+--list-shards  prints the names of the shards that make up the long tier
 """
 BEYOND_FULL = ("  scripts/test long: harsh conditions, older releases, packages, ThreadSanitizer and fuzzing",
                "  tests/k8s: the Helm chart on Kubernetes", "")
@@ -51,7 +51,7 @@ def usage() -> str:
              "areas": list(names.areas()),
              "formats": sorted(names.formats()),
              "or": ["a test file, or a word of its name, such as backup"],
-             "shards": list(SHARDS)}
+             "shards": [*SHARDS, NEWEST]}
     return "\n".join([
         COMMANDS,
         *(textwrap.fill(" ".join(words), 100, initial_indent=f"{kind:9}", subsequent_indent=" " * 9)

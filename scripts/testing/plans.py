@@ -2,6 +2,8 @@
 """The steps of each tier, shard and name, in the order in which they run."""
 import concurrent.futures
 import dataclasses
+import datetime
+import os
 import pathlib
 from collections.abc import Callable
 
@@ -93,7 +95,20 @@ class Planner:
                 steps["unit"],
                 self.processes("processes", Selection([], names.pytest_files()))]
 
+    def newest_clients(self) -> Step:
+        selection = Selection([], names.matching(*shards.NEWEST_FILES).files)
+
+        def run() -> list[Result]:
+            os.environ["PANTERA_TEST_NEWEST"] = datetime.date.today().isoformat()  # names the tools' folders
+            try:
+                return parts.processes(shards.NEWEST, selection, Tier("all"), self.resume)
+            finally:
+                del os.environ["PANTERA_TEST_NEWEST"]
+        return Step(shards.NEWEST, run, needs.of_files(selection.files))
+
     def shard(self, name: str) -> list[Step]:
+        if name == shards.NEWEST:
+            return [self.newest_clients()]
         if name not in shards.SHARDS:
             raise UsageError(f"there is no shard '{name}'")
         shard = shards.SHARDS[name]

@@ -54,6 +54,13 @@ SHARDS = {
 }
 
 
+# This shard runs every week, and is not part of the long tier: a client's release must not hold up ours. It
+# repeats the tests in which real clients use a proxy or a group, without the pins (scripts/client-versions).
+NEWEST = "newest"
+NEWEST_FILES = ("test_setup_clients", "test_blocks_clients", "test_outage_drill", "test_format_conda_shards",
+                "test_format_npm_clients", "test_pypi_upstream_paths")
+
+
 def shard_of(path_parts: tuple[str, ...]) -> Shard:
     return next(shard for shard in SHARDS.values() if set(shard.tests).intersection(path_parts))
 

@@ -105,6 +105,11 @@ def test_divided_shards_run_each_seed_once(monkeypatch):
                      "simulation-remote": list(range(7, 126))}
 
 
+def test_the_files_of_the_weekly_shard_exist():
+    found = names.matching(*shards.NEWEST_FILES).files
+    assert sorted(path.stem for path in found) == sorted(shards.NEWEST_FILES)
+
+
 def test_every_part_and_file_is_in_exactly_one_shard():
     in_shards = [part for shard in shards.SHARDS.values() for part in shard.parts if not shard.portion.number]
     assert sorted(in_shards) == sorted(plans.Planner(parts.Tier("long")).fixed_steps())

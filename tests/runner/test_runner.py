@@ -112,3 +112,15 @@ def test_only_long_tests_get_expensive_tools_even_if_they_are_installed(tmp_path
     refused = install()
     assert refused.returncode == 1 and "@pytest.mark.long" in refused.stderr
     assert install(PANTERA_TEST_TIER="long", TMPDIR=str(tmp_path)).returncode == 0
+
+
+@pytest.mark.parametrize(("pin", "newest"), [
+    ("uv==0.13.9", "uv"), ("pdm[locked]==2.29.3", "pdm[locked]"), ("gradle=9", "gradle"),
+    ('"pnpm": "12.21.0"', '"pnpm": "latest"'), ('"pnpm": true', '"pnpm": true'),
+    ("huggingface_hub==0.36.0", "huggingface_hub==0.36.0"), ("pip-audit==2.10.1", "pip-audit==2.10.1")])
+def test_only_clients_lose_their_pins_and_only_in_their_shard(pin, newest):
+    def version(stamp):
+        return subprocess.check_output([names.ROOT / "scripts/client-versions"], input=pin, text=True,
+                                       env=os.environ | {"PANTERA_TEST_NEWEST": stamp})
+
+    assert (version(""), version("2027-01-04")) == (pin, newest)
