@@ -5,9 +5,10 @@
  *
  * There are two buffers: callers fill one on the loop while the pool digests and writes the other.
  * So network and disk work at the same time, the loop never hashes, and an abort never waits for
- * the pool. A body that fits one buffer costs a single job before its sync.
+ * the pool. A body that fits one buffer costs a single job before its sync. A longer one
+ * is digested by further jobs, beside the one that writes.
  *
- *     filling ──full, pool idle──> job (open?, digest, pwrite) ──> filling …
+ *     filling ──full, pool idle──> jobs (open?, pwrite; digests) ──> filling …
  *        └──finish──> last job ──> on_digested ──> sync (fs_sync.c) ──> on_finished */
 #include <errno.h>
 #include <fcntl.h>
@@ -21,6 +22,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/disk.h"
 #include "pantera/base/fault.h"
+#include "pantera/base/hashing.h"
 #include "pantera/base/log.h"
 
 enum {
@@ -40,7 +42,7 @@ struct fs_put {
     char *busy;
     size_t busy_size, busy_capacity;
     int64_t written, hinted;
-    struct digester *digester;
+    struct hashing hashing;
     struct digest_values digests;
     enum err job_err;
     struct why job_why;
@@ -53,6 +55,7 @@ struct fs_put {
     const char *pending; /* the caller's bytes that did not fit yet */
     size_t pending_size;
     int64_t expected;
+    unsigned readers; /* of `busy`: the job that writes it, and its hashing */
     enum err err;
     struct why why;
     bool running, later_posted, finishing, finished, opened;
@@ -154,14 +157,15 @@ static void put_run(struct work *work)
     int e = f->fd < 0 ? open_file(f) : 0;
     if (!e) {
         what = "write";
-        digester_update(f->digester, f->busy, f->busy_size);
+        if (f->last)
+            hashing_update(&f->hashing, f->busy, f->busy_size);
         e = write_all(f);
     }
     disk_wrote(f->store->disk, f->busy_size);
     if (!e)
         e = write_back(f);
     if (!e && f->last)
-        digester_final(f->digester, &f->digests);
+        hashing_final(&f->hashing, &f->digests);
     else
         put_account(f, e, what);
 }
@@ -181,7 +185,7 @@ static void put_free(struct fs_put *f)
 {
     if (f->fd >= 0)
         close(f->fd);
-    digester_free(f->digester);
+    hashing_release(&f->hashing);
     fs_store_unref(f->store);
     free(f->fill);
     free(f->busy);
@@ -261,9 +265,18 @@ static void on_synced(struct fs_sync *sync)
     job_end(f);
 }
 
+static void on_hashed(struct hashing *hashing)
+{
+    struct fs_put *f = container_of(hashing, struct fs_put, hashing);
+    if (--f->readers == 0)
+        job_end(f);
+}
+
 static void on_ran(struct work *work)
 {
     struct fs_put *f = container_of(work, struct fs_put, work);
+    if (--f->readers > 0)
+        return;
     if (!f->last || f->job_err || !f->put) {
         job_end(f);
         return;
@@ -291,6 +304,9 @@ static void submit_job(struct fs_put *f)
     f->fill_size = 0;
     f->last = f->finishing && f->pending_size == 0;
     f->running = f->opened = true;
+    f->readers = f->last ? 1 : 2;
+    if (!f->last)
+        hashing_submit(&f->hashing, f->store->base.loop, f->busy, f->busy_size, on_hashed);
     work_submit(&f->work, f->store->base.loop, put_run, on_ran);
 }
 
@@ -363,7 +379,7 @@ enum err fs_put_begin(struct blob_store *s, struct blob_put *p, const char *key,
     f->put = p;
     f->fd = -1;
     f->expected = expected;
-    f->digester = digester_new_sized(digest_kinds, expected);
+    hashing_init(&f->hashing, digest_kinds, expected);
     p->impl = f;
     return OK;
 }

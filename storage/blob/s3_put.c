@@ -39,29 +39,22 @@ void put_fail_text(struct s3_put *u, enum err e, const char *text)
 
 /* --- digests, on the pool --- */
 
-static void hash_run(struct work *work)
+static void on_hashed(struct hashing *whole)
 {
-    struct s3_put *u = container_of(work, struct s3_put, work);
-    unsigned char digest[32];
-    digester_update(u->whole, u->hash_at, u->hash_size);
-    if (!u->hash_last)
-        return;
-    digester_sha256_so_far(u->whole, digest);
-    hex_encode(digest, sizeof digest, u->whole_hash);
-    if (u->hash_part->number == 1)
-        memcpy(u->hash_part->hash, u->whole_hash, sizeof u->whole_hash);
-}
-
-static void on_hashed(struct work *work)
-{
-    struct s3_put *u = container_of(work, struct s3_put, work);
+    struct s3_put *u = container_of(whole, struct s3_put, whole);
     struct part *p = u->hash_part;
+    unsigned char digest[32];
     u->hashing = false;
     p->hashed += u->hash_size;
-    if (u->hash_last)
+    if (u->hash_last) {
+        hashing_sha256_so_far(whole, digest);
+        hex_encode(digest, sizeof digest, u->whole_hash);
         p->state = PART_READY;
-    if (u->hash_last && p->number == 1)
+    }
+    if (u->hash_last && p->number == 1) {
+        memcpy(p->hash, u->whole_hash, sizeof u->whole_hash);
         p->hash_state = HASH_KNOWN;
+    }
     put_step(u);
 }
 
@@ -106,11 +99,10 @@ static void hash_step(struct s3_put *u)
     if (u->hashing || !p || p == u->spooled || (p->state == PART_FILLING && p->size - p->hashed < HASH_BYTES))
         return;
     u->hash_part = p;
-    u->hash_at = p->data + p->hashed;
     u->hash_size = p->size - p->hashed;
     u->hash_last = p->state == PART_CLOSED;
     u->hashing = true;
-    work_submit(&u->work, u->store->base.loop, hash_run, on_hashed);
+    hashing_submit(&u->whole, u->store->base.loop, p->data + p->hashed, u->hash_size, on_hashed);
 }
 
 /* --- the copy for this node's cache --- */
@@ -370,7 +362,7 @@ static void put_free(struct s3_put *u)
     json_decref(u->etags);
     free(u->upload_query);
     buf_free(&u->xml);
-    digester_free(u->whole);
+    hashing_release(&u->whole);
     s3_unref(u->store);
     free(u);
 }
@@ -419,7 +411,7 @@ static void on_later(struct task *task)
     } else if (p && digests_are_due(u)) {
         struct digest_values digests;
         u->digested = true;
-        digester_final(u->whole, &digests);
+        hashing_final(&u->whole, &digests);
         blob_put_digested(p, u->total, &digests, u->arg);
     } else if (p && u->on_finished && put_is_over(u)) {
         u->put = NULL;
@@ -522,7 +514,7 @@ enum err s3_put_begin(struct blob_store *store, struct blob_put *p, const char *
     snprintf(u->key, sizeof u->key, "%s", key);
     u->expected = expected;
     u->spool.fd = -1;
-    u->whole = digester_new_sized(digest_kinds | DIGEST_SHA256, expected);
+    hashing_init(&u->whole, digest_kinds, expected);
     buf_init(&u->xml, XML_BYTES);
     p->impl = u;
     return OK;

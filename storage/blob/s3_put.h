@@ -3,6 +3,7 @@
 #ifndef BLOB_S3_PUT_H
 #define BLOB_S3_PUT_H
 
+#include "pantera/base/hashing.h"
 #include "pantera/base/resources.h"
 #include "pantera/base/spool.h"
 #include "s3.h"
@@ -39,7 +40,6 @@ struct part {
 };
 
 struct s3_put {
-    struct work work;
     struct task later;
     struct s3_store *store;
     struct blob_put *put; /* NULL: aborted, or on_finished has been called */
@@ -70,9 +70,8 @@ struct s3_put {
     struct spool spool;
     enum err spool_err;
     /* used by the pool while `hashing` */
-    struct digester *whole;
+    struct hashing whole;
     struct part *hash_part;
-    const char *hash_at;
     size_t hash_size;
     bool hash_last;
     char whole_hash[65]; /* up to the end of the last digested part */

@@ -152,7 +152,7 @@ static const char *value_find(const char *at, const char *end, const char *key)
     return at < end ? at : NULL;
 }
 
-/* Counting is enough. If a strange page deceives it, its undated files are treated as being of unknown age. */
+/* Counting is enough. If a strange page deceives it, the age of its undated files is unknown. */
 bool page_is_dated(const char *data, size_t size)
 {
     const char *end = data + size;
