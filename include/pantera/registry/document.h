@@ -83,10 +83,8 @@ bool policy_knows_files(const struct policy_view *v, const char *version);
  * others are checked when a client downloads them. Pure. */
 struct policy_verdict_of policy_known(const struct policy_view *v, const char *version,
                                       const struct digest_values *listed);
-/* For indexes whose clients cache the entries of a package under a name that the server chooses. 0: the
- * policy of a catalog allows every version of the package. Otherwise a number that changes with the rules and
- * decisions about the package, and is the same on all nodes. Time alone does not change it. Pure. */
-uint64_t policy_fingerprint(const struct policy_view *v, const char *package);
+/* False: the policy of a catalog allows every version of the package, whatever its date. Pure. */
+bool policy_applies_to(const struct policy_view *v, const char *package);
 
 /* --- policy for container images, which have a tag and a digest --- */
 

@@ -39,15 +39,25 @@ struct conda_record {
 enum err conda_record_read(struct span record, bool upload, struct conda_record *ret, struct why *why);
 /* The same for a record in a shard. False: it has no valid name and version. */
 bool conda_record_unpack(struct cursor *c, struct conda_record *ret);
-/* judged.c: package_allowed for a record. */
-bool conda_record_allowed(const struct document_source *s, const struct conda_record *r);
+
+/* The maps of records, in repodata.json and in shards. The newer ones are inside "v3" (CEP 48). */
+struct conda_map {
+    const char *name;   /* in the entries of stored files */
+    const char *key;    /* in the outermost map, or in "v3" */
+    const char *suffix; /* what the key of a record lacks to be its file's name */
+    bool is_in_v3;
+};
+enum { CONDA_MAP_COUNT = 4 };
+extern const struct conda_map conda_maps[CONDA_MAP_COUNT];
+const struct conda_map *conda_map_of(struct span key, bool is_in_v3); /* or NULL */
+/* Moves the cursor from a shard to that map. False: the shard lacks it. */
+bool conda_map_enter(struct cursor *c, const struct conda_map *map);
 
 /* served.c: the entries of stored files, as "MAP RECORD". */
+json_t *conda_json_of(struct cursor *c); /* Reads a value of a shard. NULL: records have no use for it. */
 const char *conda_entry_of_shard(struct arena *a, const char *map, struct cursor record); /* or NULL */
 bool conda_entry_belongs(const char *map, const char *entry);               /* for recall_restart */
 const char *conda_shard_list_path(struct arena *a, const char *shard_path); /* document_kind.whole */
-
-extern const char *const conda_record_maps[]; /* the keys of the records in both forms; ends with NULL */
 
 /* package.c: describes an uploaded package. The entry of a release is a line `"FILE":RECORD,`. */
 extern const struct publish conda_publish;
@@ -103,29 +113,38 @@ void conda_shard_get(struct http_request *req, const struct repo *repo, const ch
 struct shard_reader {
     /* Called for every package. Optional. */
     void (*each)(struct shard_reader *r, const char *package, const unsigned char digest[32]);
+    /* Called for the other keys of upstream's list and of its "info", with their values. Optional. */
+    void (*other)(struct shard_reader *r, bool is_info, const char *key, struct cursor value);
     struct arena *arena;
     const char *files_base, *shards_base; /* results: base_url and shards_base_url, or NULL */
 };
 /* Reads the list of a hosted member or of an upstream. NOT_FOUND: the member has no such subdir. Pure. */
 enum err conda_shards_read(struct shard_reader *r, const struct document_source *s, struct why *why);
 /* Upstream's shard with the digest `hex`, in the folder `shards_url`. False: `hex` is no digest. */
-bool conda_shard_document(struct arena *a, const struct document_kind *kind, const char *folder,
-                          const char *shards_url, const char *hex, struct document *ret);
-/* A document that says where the shards of the list are. After an empty line it has the lines "PACKAGE_HASH
- * <tab> DIGEST <tab> MEMBER" and "/MEMBER <tab> URL OF ITS SHARDS". On the loop. */
-struct document conda_shard_places(struct http_request *req, const struct repo *repo, const char *folder);
+bool conda_shard_document(struct arena *a, const char *folder, const char *shards_url, const char *hex,
+                          struct document *ret);
+extern const struct document_kind conda_shard_kind; /* of such a document */
 /* The URL of a file in the folder `base`, which may lack its last slash. */
 const char *conda_url(struct arena *a, const char *base, const char *file);
 
-/* judged.c: shards without the builds that the policy refuses. */
-enum { CONDA_PACKAGE_HASH = 24 };
-void conda_package_hash(const char *package, char ret[CONDA_PACKAGE_HASH + 1]);
-/* The name of the package's shard in our list: `digest`, or an alias if the policy of `s` applies. Pure. */
-void conda_shard_name(const struct document_source *s, const char *package, const unsigned char digest[32],
-                      struct document_answer *answer, unsigned char ret[32]);
-/* Answers a GET of a shard. False: `name` is no alias, and nothing was sent. */
-bool conda_judged_shard_get(struct http_request *req, const struct repo *repo, const char *folder,
-                            const unsigned char name[32]);
+/* joined.c: repodata.json for an upstream that has only shards. Pure. */
+unsigned conda_shard_parts(const struct document_source *s, const struct document *d, struct arena *a,
+                           struct document *ret, unsigned room); /* for document_kind.parts */
+/* Appends the text. `s`: upstream's list of shards, with those parts. The other keys of the shards are added
+ * to `left_out`, as repodata_reader.unknown has them. */
+enum err conda_shards_join(const struct document_source *s, struct arena *a, struct buf *ret,
+                           json_t *left_out, struct why *why);
+
+/* unknown.c: decides which keys of an upstream's index are passed on. Pure. */
+enum conda_passing {
+    CONDA_PASS,
+    CONDA_REPLACE,  /* We write it ourselves. */
+    CONDA_LEAVE_OUT /* It must be reported. */
+};
+enum conda_passing conda_info_passing(const char *key);
+/* For a key of the outermost map that is no map of records. CONDA_PASS: unless conda_may_hold_records. */
+enum conda_passing conda_key_passing(const char *key);
+bool conda_may_hold_records(struct span value);
 
 /* locate.c: finds the record of a proxy's file, for file_want. `passes`: conda_repodata_passes. Pure. */
 struct document conda_locate_index(struct arena *a, const char *folder, bool passes);

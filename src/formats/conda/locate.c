@@ -20,10 +20,6 @@
 enum { NAME_COLUMN = 4 }; /* in the table of a repodata.json, counted from 0 */
 
 static const struct document_kind shards_table, packed_table, plain_table;
-static const struct document_kind shard_kind = { .name = "conda-shard",
-                                                 .limit = CONDA_LIST_MOST,
-                                                 .whole = conda_shard_list_path };
-DOCUMENT_NAMED(shard_kind);
 
 /* --- tables --- */
 
@@ -75,7 +71,8 @@ static void entry_write(const char *map, struct span record, struct buf *ret)
             ret->data[i] = ' ';
 }
 
-static void record_lines(struct span_stream *records, const char *map, struct buf *ret, struct spool *spool)
+static void record_lines(struct span_stream *records, const struct conda_map *map, struct buf *ret,
+                         struct spool *spool)
 {
     struct conda_record r;
 
@@ -88,10 +85,10 @@ static void record_lines(struct span_stream *records, const char *map, struct bu
             hex_encode(r.digests.sha256, sizeof r.digests.sha256, hex);
         else if (r.digests.kinds == DIGEST_MD5)
             hex_encode(r.digests.md5, sizeof r.digests.md5, hex);
-        (void)buf_printf(ret, "%.*s\t%s\t%lld\t%lld\t%s\t%s\t", (int)file.size, file.at, hex,
+        (void)buf_printf(ret, "%.*s%s\t%s\t%lld\t%lld\t%s\t%s\t", (int)file.size, file.at, map->suffix, hex,
                          (long long)r.size, (long long)r.released_ms, r.name, r.version);
         if (spool_length(spool, ret) < ENTRIES_MAX)
-            entry_write(map, record, ret);
+            entry_write(map->name, record, ret);
         (void)buf_puts(ret, "\n");
         spool_drain(spool, ret);
     }
@@ -105,9 +102,9 @@ static enum err repodata_tabulate(const struct document_request *q, const struct
     repodata_open(&r, s);
     url_line(ret, q->arena, s, repodata_base_url(&r, q->arena));
     (void)buf_puts(ret, "\n");
-    for (const char *const *map = conda_record_maps; *map; map++)
-        if (repodata_find(&r, *map) && span_stream_enter(&r.json))
-            record_lines(&r.json, *map, ret, q->spool);
+    for (const struct conda_map *map = conda_maps; map < conda_maps + CONDA_MAP_COUNT; map++)
+        if (repodata_enter(&r, map))
+            record_lines(&r.json, map, ret, q->spool);
     return repodata_close(&r, OK, why);
 }
 
@@ -180,9 +177,9 @@ static void facts_set(const struct conda_record *r, struct arena *a, struct file
 /* A channel can keep the shard of a package after it has removed all builds. */
 static bool shard_has_records(const struct buf *text)
 {
-    for (const char *const *map = conda_record_maps; *map; map++) {
+    for (const struct conda_map *map = conda_maps; map < conda_maps + CONDA_MAP_COUNT; map++) {
         struct cursor c = cursor_of(text->data, text->length);
-        if (msgpack_enter(&c, *map) && msgpack_next(&c).size > 0)
+        if (conda_map_enter(&c, map) && msgpack_next(&c).size > 0)
             return true;
     }
     return false;
@@ -199,13 +196,15 @@ static enum err shard_find(const struct document_source *shard, const struct fil
     enum err e = archive_unpack(shard->data, shard->size, &text, why);
     if (!e)
         ret->presence = shard_has_records(&text) ? PACKAGE_PRESENT : PACKAGE_ABSENT;
-    for (const char *const *map = conda_record_maps; !e && !found && *map; map++) {
+    for (const struct conda_map *map = conda_maps; !e && !found && map < conda_maps + CONDA_MAP_COUNT;
+         map++) {
+        const char *key = text_without_suffix(a, path_file_name(want->path), map->suffix);
         struct cursor c = cursor_of(text.data, text.length);
-        found = msgpack_enter(&c, *map) && msgpack_enter(&c, path_file_name(want->path));
+        found = key && conda_map_enter(&c, map) && msgpack_enter(&c, key);
         struct cursor record = c;
         found = found && conda_record_unpack(&c, &r);
         if (found)
-            ret->entry = conda_entry_of_shard(a, *map, record);
+            ret->entry = conda_entry_of_shard(a, map->name, record);
     }
     buf_free(&text);
     if (found)
@@ -273,7 +272,7 @@ static void shard_choose(struct input *table, const char *shards_url, const stru
     struct document *next = arena_alloc(a, 2 * sizeof *next);
     unsigned count = 0;
 
-    if (hex && conda_shard_document(a, &shard_kind, folder, shards_url, hex, next))
+    if (hex && conda_shard_document(a, folder, shards_url, hex, next))
         count++;
     next[count++] = table_document(a, &packed_table, folder, want->index->variant);
     if (!hex)
@@ -308,7 +307,7 @@ enum err conda_locate(const struct document_source *index, const struct file_wan
     const char *file = path_file_name(want->path);
     struct input table;
 
-    if (want->index->kind == &shard_kind)
+    if (want->index->kind == &conda_shard_kind)
         return shard_find(index, want, a, ret, why);
     document_input(index, &table);
     const char *base = line_copy(&table, a), *shards_url = line_copy(&table, a);

@@ -14,7 +14,20 @@ enum { DEPTH_MAX = 32 }; /* some clients stop at 128 levels for the whole docume
 
 /* --- both forms --- */
 
-const char *const conda_record_maps[] = { "packages", "packages.conda", NULL };
+const struct conda_map conda_maps[CONDA_MAP_COUNT] = {
+    { "packages", "packages", "", false },
+    { "packages.conda", "packages.conda", "", false },
+    { "v3/conda", "conda", ".conda", true },
+    { "v3/tar.bz2", "tar.bz2", ".tar.bz2", true },
+};
+
+const struct conda_map *conda_map_of(struct span key, bool is_in_v3)
+{
+    for (const struct conda_map *map = conda_maps; map < conda_maps + CONDA_MAP_COUNT; map++)
+        if (map->is_in_v3 == is_in_v3 && span_is(key, map->key))
+            return map;
+    return NULL;
+}
 
 /* `indexed_timestamp` is when the channel got the package (CEP 47), so it counts before `timestamp`, which
  * the publisher chooses. Old records have seconds instead of milliseconds. */
@@ -186,6 +199,11 @@ enum err conda_record_read(struct span record, bool upload, struct conda_record 
 }
 
 /* --- MessagePack --- */
+
+bool conda_map_enter(struct cursor *c, const struct conda_map *map)
+{
+    return (!map->is_in_v3 || msgpack_enter(c, "v3")) && msgpack_enter(c, map->key);
+}
 
 bool conda_record_unpack(struct cursor *c, struct conda_record *ret)
 {

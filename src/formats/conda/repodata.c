@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "pantera/base/budget.h"
+#include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/registry/denied.h"
 #include "pantera/registry/recall.h"
@@ -16,12 +17,14 @@ enum { LARGE_RECORDS = 100000, LARGE_PERIOD_MS = 10 * 60 * 1000 };
 
 struct member {
     const struct document_source *source;
-    struct buf lines;                /* hosted */
-    struct repodata_reader upstream; /* otherwise */
+    struct buf lines;                /* hosted: its entries; an upstream with only shards: their join */
+    struct document_source joined;   /* that join as a source */
+    struct repodata_reader upstream; /* unless it is hosted */
 };
 
 struct merge {
     const struct document_request *q;
+    struct document_answer *answer;
     const char *rules; /* registry_name_rules */
     json_t *hosted;    /* conda_hosted_names */
     json_t *owners;    /* by package: the number of the member whose records are used */
@@ -47,29 +50,38 @@ static bool is_taken(struct merge *m, const char *package)
     return true;
 }
 
+static bool is_allowed(const struct document_source *s, const struct conda_record *r)
+{
+    const struct listed_version entry = { r->name, r->version, r->released_ms, &r->digests,
+                                          .dates_download = true };
+
+    return package_allowed(s, &entry);
+}
+
 static void record_take(struct merge *m, struct span file, struct span record)
 {
     struct conda_record r;
 
     if (conda_record_read(record, false, &r, NULL) || !is_taken(m, r.name) || !m->out ||
-        !conda_record_allowed(m->from, &r))
+        !is_allowed(m->from, &r))
         return;
     repodata_member(m->out, m->first, file, record);
     m->first = false;
     m->records++;
 }
 
-static void upstream_take(struct merge *m, struct repodata_reader *r, const char *map)
+static void upstream_take(struct merge *m, struct repodata_reader *r, const struct conda_map *map)
 {
-    recall_restart(m->from->recall, conda_entry_belongs, map);
-    if (repodata_find(r, map) && span_stream_enter(&r->json))
+    recall_restart(m->from->recall, conda_entry_belongs, map->name);
+    if (repodata_enter(r, map))
         for (struct span file; span_stream_key(&r->json, &file);)
             record_take(m, file, span_stream_value(&r->json));
     for (const struct served_entry *entry; m->out && (entry = recall_next(m->from->recall));) {
-        const char *name = path_file_name(entry->path), *json = entry->text + strlen(map) + 1;
+        const char *key = text_without_suffix(m->q->arena, path_file_name(entry->path), map->suffix);
+        const char *json = entry->text + strlen(map->name) + 1;
         struct span record;
-        if (span_read(json, strlen(json), &record))
-            record_take(m, (struct span){ name, strlen(name) }, record);
+        if (key && span_read(json, strlen(json), &record))
+            record_take(m, (struct span){ key, strlen(key) }, record);
     }
 }
 
@@ -93,7 +105,7 @@ static void hosted_take(struct merge *m, const char *line, const char *map)
     }
 }
 
-static void member_take(struct merge *m, int number, const char *map)
+static void member_take(struct merge *m, int number, const struct conda_map *map)
 {
     struct member *member = &m->members[number];
 
@@ -101,8 +113,28 @@ static void member_take(struct merge *m, int number, const char *map)
     m->from = member->source;
     if (m->from->proxied)
         upstream_take(m, &member->upstream, map);
-    else
-        hosted_take(m, member->lines.data, map);
+    else if (!map->is_in_v3)
+        hosted_take(m, member->lines.data, map->name);
+}
+
+static const struct document_kind sharded_kind;
+
+static enum err upstream_open(struct member *member, struct arena *a, struct why *why)
+{
+    const struct document_source *s = member->source;
+    json_t *unknown = json_in(a, json_object());
+    enum err e = OK;
+
+    if (s->kind == &sharded_kind) {
+        e = conda_shards_join(s, a, &member->lines, unknown, why);
+        member->joined = (struct document_source){ .repo = s->repo,
+                                                   .data = e ? "" : member->lines.data,
+                                                   .size = e ? 0 : member->lines.length };
+        s = &member->joined;
+    }
+    repodata_open(&member->upstream, s);
+    member->upstream.unknown = unknown;
+    return e;
 }
 
 /* NOT_FOUND: no member has the subdir. */
@@ -113,13 +145,9 @@ static enum err members_open(struct merge *m, const struct document_source *sour
     for (const struct document_source *s = sources; s < sources + count; s++) {
         struct member *member = &m->members[m->count];
         member->source = s;
-        if (s->proxied) {
-            repodata_open(&member->upstream, s);
-            m->count++;
-            continue;
-        }
         buf_init(&member->lines, CONDA_HOSTED_MOST);
-        enum err e = conda_hosted_read(s, m->q->arena, &member->lines, why);
+        enum err e = s->proxied ? upstream_open(member, m->q->arena, why)
+                                : conda_hosted_read(s, m->q->arena, &member->lines, why);
         m->count += e != ERR_NOT_FOUND;
         if (e && e != ERR_NOT_FOUND)
             return e;
@@ -129,33 +157,96 @@ static enum err members_open(struct merge *m, const struct document_source *sour
 
 static enum err members_close(struct merge *m, enum err e, struct why *why)
 {
-    for (struct member *member = m->members; m->count && member < m->members + m->count; member++)
+    for (struct member *member = m->members; m->count && member < m->members + m->count; member++) {
         if (member->source->proxied)
             e = repodata_close(&member->upstream, e, why);
-        else
-            buf_free(&member->lines);
+        buf_free(&member->lines);
+    }
     return e;
 }
 
-/* Writes both maps. A package can be in either map of a member, so the names of all members but the last are
- * read first. */
+/* CEP 48 makes the figures of a revision optional, and they would be wrong for the records that are left. */
+static json_t *revisions_of(const json_t *info)
+{
+    json_t *v3 = json_object_get(json_object_get(info, "repodata_revisions"), "v3");
+
+    return v3 ? json_pack("{s:{s:O*}}", "v3", "message", json_object_get(v3, "message")) : NULL;
+}
+
+/* Each key is from the first member that has it. */
+static void info_write(struct merge *m, const char *subdir)
+{
+    json_t *all = json_pack("{s:s}", "subdir", subdir), *value;
+    const char *key;
+
+    for (int i = 0; i < m->count; i++) {
+        json_t *info = m->members[i].source->proxied ? repodata_info(&m->members[i].upstream) : NULL;
+        json_object_foreach (info, key, value)
+            if (conda_info_passing(key) == CONDA_LEAVE_OUT)
+                package_left_out(m->q, m->answer, arena_printf(m->q->arena, "info/%s", key));
+            else if (conda_info_passing(key) == CONDA_PASS && !json_object_get(all, key))
+                json_object_set(all, key, value);
+        if (!json_object_get(all, "repodata_revisions"))
+            json_object_set_new(all, "repodata_revisions", revisions_of(info));
+    }
+    (void)buf_printf(m->out->text, "\"info\":%s,", json_text(m->q->arena, all));
+}
+
+static void maps_write(struct merge *m, bool is_in_v3)
+{
+    const char *comma = "";
+
+    for (const struct conda_map *map = conda_maps; map < conda_maps + CONDA_MAP_COUNT; map++) {
+        if (map->is_in_v3 != is_in_v3)
+            continue;
+        (void)buf_printf(m->out->text, "%s\"%s\":{", comma, map->key);
+        m->first = true;
+        for (int i = 0; i < m->count; i++)
+            member_take(m, i, map);
+        (void)buf_puts(m->out->text, "}");
+        comma = ",\n";
+    }
+}
+
+/* Each key is from the first member that has it. It could name any package, so a caller who may read only
+ * some does not get it. */
+static void unknown_write(struct merge *m)
+{
+    json_t *seen = json_in(m->q->arena, json_object()), *text;
+    const char *key;
+
+    for (struct member *member = m->members; m->count && member < m->members + m->count; member++) {
+        if (!member->source->proxied)
+            continue;
+        repodata_see_all(&member->upstream);
+        json_object_foreach (member->upstream.unknown, key, text) {
+            if (json_is_null(text) || member->source->reach || json_object_get(seen, key))
+                package_left_out(m->q, m->answer, key);
+            else
+                repodata_member(m->out, false, (struct span){ key, strlen(key) },
+                                (struct span){ json_string_value(text), json_string_length(text) });
+            json_object_set_new(seen, key, json_true());
+        }
+    }
+}
+
+/* A package can be in any map of a member, so the names of all members but the last are read first. */
 static enum err render(struct merge *m, const char *folder, bool packed, struct buf *ret, struct spool *spool)
 {
     struct repodata_writer out;
 
     for (int i = 0; i < m->count - 1; i++)
-        for (const char *const *map = conda_record_maps; *map; map++)
-            member_take(m, i, *map);
+        for (const struct conda_map *map = conda_maps; map < conda_maps + CONDA_MAP_COUNT; map++)
+            member_take(m, i, map);
     repodata_begin(m->out = &out, packed, ret, spool);
-    (void)buf_printf(out.text, "{\"info\":{\"subdir\":\"%s\"},", path_file_name(folder));
-    for (const char *const *map = conda_record_maps; *map; map++) {
-        (void)buf_printf(out.text, "\"%s\":{", *map);
-        m->first = true;
-        for (int i = 0; i < m->count; i++)
-            member_take(m, i, *map);
-        (void)buf_puts(out.text, "},\n");
-    }
-    (void)buf_puts(out.text, "\"removed\":[],\"repodata_version\":1}\n");
+    (void)buf_puts(out.text, "{");
+    info_write(m, path_file_name(folder));
+    maps_write(m, false);
+    (void)buf_puts(out.text, ",\n\"removed\":[],\"repodata_version\":1,\"v3\":{");
+    maps_write(m, true);
+    (void)buf_puts(out.text, "}");
+    unknown_write(m);
+    (void)buf_puts(out.text, "}\n");
     m->out = NULL;
     return repodata_end(&out);
 }
@@ -170,7 +261,9 @@ static enum err repodata_compose(const struct document_request *q, const struct 
                                  unsigned count, struct buf *ret, struct document_answer *answer,
                                  struct why *why)
 {
-    struct merge m = { .q = q, .rules = strchr(q->variant, '\n') + 1, .owners = json_object() };
+    struct merge m = {
+        .q = q, .answer = answer, .rules = strchr(q->variant, '\n') + 1, .owners = json_object()
+    };
     bool packed = strncmp(q->variant, "zst", 3) == 0;
 
     enum err e = conda_hosted_names(sources, count, q->arena, &m.hosted, why);
@@ -187,18 +280,38 @@ static enum err repodata_compose(const struct document_request *q, const struct 
 }
 
 #define REPODATA(its_name)                                                                                   \
-    .name = (its_name), .limit = CONDA_REPODATA_MOST, .streamed = true, CONDA_INDEX, .catalog = true,        \
-    .audience = DOCUMENT_FILTERED, .recalls = true, .compose = repodata_compose
+    .name = (its_name), .catalog = true, .audience = DOCUMENT_FILTERED, .recalls = true,                     \
+    .compose = repodata_compose
+#define WHOLE(its_name) REPODATA(its_name), .limit = CONDA_REPODATA_MOST, .streamed = true, CONDA_INDEX
 
-static bool plain_instead(const struct document *d, struct arena *a, struct document *ret)
+/* Only the last form keeps a copy that upstream has lost, so repodata.json comes once more. */
+static bool kept_instead(const struct document *d, struct arena *a, struct document *ret)
 {
-    static const struct document_kind kind = { REPODATA("conda-plain-repodata") };
+    static const struct document_kind kind = { WHOLE("conda-kept-repodata") };
 
     *ret = conda_other_form(d, a, &kind, CONDA_RECORDS, "repodata.json");
     return true;
 }
 
-static const struct document_kind repodata_kind = { REPODATA("conda-repodata"), .instead = plain_instead };
+static const struct document_kind sharded_kind = { REPODATA("conda-sharded-repodata"),
+                                                   .limit = CONDA_LIST_MOST, .parts = conda_shard_parts,
+                                                   .instead = kept_instead };
+
+static bool shards_instead(const struct document *d, struct arena *a, struct document *ret)
+{
+    *ret = conda_other_form(d, a, &sharded_kind, CONDA_SHARDS, CONDA_SHARD_LIST);
+    return true;
+}
+
+static bool plain_instead(const struct document *d, struct arena *a, struct document *ret)
+{
+    static const struct document_kind kind = { WHOLE("conda-plain-repodata"), .instead = shards_instead };
+
+    *ret = conda_other_form(d, a, &kind, CONDA_RECORDS, "repodata.json");
+    return true;
+}
+
+static const struct document_kind repodata_kind = { WHOLE("conda-repodata"), .instead = plain_instead };
 
 struct asked {
     const char *subdir;
@@ -209,7 +322,7 @@ struct asked {
 static void empty_or_fail(struct http_request *req, enum err e, const struct why *why)
 {
     const struct asked *asked = req->context;
-    struct merge none = { 0 };
+    struct merge none = { .q = &(struct document_request){ .arena = &req->arena } };
     struct buf empty;
 
     buf_init(&empty, KIB(256));

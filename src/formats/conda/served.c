@@ -9,6 +9,7 @@
 #include "src/formats/conda/msgpack.h"
 
 enum { DEPTH_MAX = 4, DIGEST_BYTES_MAX = 64 };
+enum { UINT8_HEAD = 0xcc, UINT64_HEAD = 0xcf }; /* A zero can be written in any width. */
 
 /* NULL: records have no use for such a value. */
 /* NOLINTNEXTLINE(misc-no-recursion): DEPTH_MAX bounds it */
@@ -31,7 +32,9 @@ static json_t *value_read(struct cursor *c, unsigned depth)
     if (head == MSGPACK_FALSE || head == MSGPACK_TRUE)
         return json_boolean(head == MSGPACK_TRUE);
     if (item.type != MSGPACK_ARRAY && item.type != MSGPACK_MAP)
-        return item.number || head == 0 ? json_integer(item.number) : NULL;
+        return item.number || head == 0 || (head >= UINT8_HEAD && head <= UINT64_HEAD)
+                   ? json_integer(item.number)
+                   : NULL;
 
     json_t *all = item.type == MSGPACK_MAP ? json_object() : json_array();
     for (uint32_t i = 0; i < item.size && !c->bad; i++) {
@@ -45,6 +48,11 @@ static json_t *value_read(struct cursor *c, unsigned depth)
         json_decref(value);
     }
     return all;
+}
+
+json_t *conda_json_of(struct cursor *c)
+{
+    return value_read(c, 0);
 }
 
 const char *conda_entry_of_shard(struct arena *a, const char *map, struct cursor record)

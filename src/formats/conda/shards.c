@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/conda/shards.c: sharded repodata (CEP 16): a list with the digest of each package's shard, and
- * the shards. Therefore proxies and groups of very large channels cost little. */
+ * the shards. Therefore proxies and groups of very large channels cost little.
+ *
+ * A shard's name is its digest, so shards are never changed. While the policy could refuse a build, there is
+ * no list, and clients read repodata.json (docs/reference/formats.md). */
 #include <string.h>
 
 #include "pantera/archive.h"
 #include "pantera/base/budget.h"
+#include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/registry/denied.h"
@@ -14,13 +18,25 @@
 
 /* --- reading lists --- */
 
+/* Skips the value at the cursor. */
+static void other_read(struct shard_reader *r, bool is_info, const struct msgpack_item *name,
+                       struct cursor *c)
+{
+    const unsigned char *from = c->at;
+
+    msgpack_skip(c);
+    if (r->other && name->type == MSGPACK_TEXT && !c->bad)
+        r->other(r, is_info, arena_strndup(r->arena, name->data, name->size),
+                 cursor_of(from, (size_t)(c->at - from)));
+}
+
 static void info_read(struct shard_reader *r, struct cursor *c, uint32_t pairs)
 {
     while (pairs-- && !c->bad) {
         struct msgpack_item name = msgpack_next(c);
         struct cursor ahead = *c;
         struct msgpack_item value = msgpack_next(&ahead);
-        msgpack_skip(c);
+        other_read(r, true, &name, c);
         if (value.type == MSGPACK_TEXT && msgpack_is(&name, "shards_base_url"))
             r->shards_base = arena_strndup(r->arena, value.data, value.size);
         else if (value.type == MSGPACK_TEXT && msgpack_is(&name, "base_url"))
@@ -63,7 +79,7 @@ static bool upstream_read(struct shard_reader *r, const char *data, size_t size)
             shards_read_all(r, &c, value.size);
         } else {
             c = before;
-            msgpack_skip(&c);
+            other_read(r, false, &name, &c);
         }
     }
     return all.type == MSGPACK_MAP && !c.bad;
@@ -97,52 +113,61 @@ enum err conda_shards_read(struct shard_reader *r, const struct document_source 
 
 /* --- the merged list --- */
 
+struct pairs { /* of a map that is being written */
+    uint32_t count;
+    struct buf bytes;
+};
+
 struct merge {
     struct shard_reader reader;
-    const char *rules; /* registry_name_rules */
-    json_t *hosted;    /* conda_hosted_names */
-    json_t *seen;
+    const struct document_request *q; /* The variant: registry_name_rules. */
+    struct document_answer *answer;
+    json_t *hosted; /* conda_hosted_names */
+    json_t *seen;   /* packages, and other keys after a slash */
     const struct document_source *from;
-    struct document_answer *answer; /* NULL: `shards` gets the lines of conda_shard_places */
-    uint32_t count;
-    struct buf shards;
+    bool is_under_policy;
+    struct pairs shards, info, others;
 };
 
 /* The first member that has a package decides, as in repodata.json. */
 static void merge_each(struct shard_reader *r, const char *package, const unsigned char digest[32])
 {
     struct merge *m = container_of(r, struct merge, reader);
-    char hash[CONDA_PACKAGE_HASH + 1], hex[65];
-    unsigned char name[32];
 
-    if (json_object_get(m->seen, package) ||
-        !name_rules_allow(m->rules, m->from, package, json_object_get(m->hosted, package) != NULL))
+    if (m->is_under_policy || json_object_get(m->seen, package) ||
+        !name_rules_allow(m->q->variant, m->from, package, json_object_get(m->hosted, package) != NULL))
         return;
+    m->is_under_policy = m->from->policy && policy_applies_to(m->from->policy, package);
     json_object_set_new(m->seen, package, json_true());
-    m->count++;
-    if (m->answer) {
-        conda_shard_name(m->from, package, digest, m->answer, name);
-        msgpack_text(&m->shards, package);
-        msgpack_bytes(&m->shards, name, sizeof name);
-    } else {
-        conda_package_hash(package, hash);
-        hex_encode(digest, 32, hex);
-        (void)buf_printf(&m->shards, "\n%s\t%s\t%s", hash, hex, m->from->repo);
-    }
+    m->shards.count++;
+    msgpack_text(&m->shards.bytes, package);
+    msgpack_bytes(&m->shards.bytes, digest, 32);
 }
 
-static enum err member_merge(struct merge *m, const struct document_source *s, struct why *why)
+/* A further map beside "shards" could list packages that the group does not take from that member. */
+static enum conda_passing list_key_passing(const char *key, struct cursor value)
 {
-    struct shard_reader *r = &m->reader;
+    if (strcmp(key, "version") == 0 || strcmp(key, "shards") == 0 || conda_key_passing(key) == CONDA_REPLACE)
+        return CONDA_REPLACE;
+    return msgpack_next(&value).type == MSGPACK_MAP ? CONDA_LEAVE_OUT : conda_key_passing(key);
+}
 
-    m->from = s;
-    r->shards_base = NULL;
-    enum err e = conda_shards_read(r, s, why);
-    const char *folder = conda_url(r->arena, r->shards_base ? r->shards_base : "./shards/", "");
-    const char *url = s->url ? url_resolve(r->arena, s->url, *folder ? folder : "./") : "";
-    if (!m->answer)
-        (void)buf_printf(&m->shards, "\n/%s\t%.*s", s->repo, (int)strcspn(url, "\n"), url);
-    return e;
+static void merge_other(struct shard_reader *r, bool is_info, const char *key, struct cursor value)
+{
+    struct merge *m = container_of(r, struct merge, reader);
+    const char *path = arena_printf(r->arena, "%s/%s", is_info ? "info" : "", key);
+    enum conda_passing passing = is_info ? conda_info_passing(key) : list_key_passing(key, value);
+    struct pairs *pairs = is_info ? &m->info : &m->others;
+
+    if (json_object_get(m->seen, path) || json_object_set_new(m->seen, path, json_true()))
+        return;
+    if (passing == CONDA_LEAVE_OUT)
+        package_left_out(m->q, m->answer, is_info ? path : key);
+    if (passing != CONDA_PASS)
+        return;
+    pairs->count++;
+    msgpack_text(&pairs->bytes, key);
+    (void)buf_add(&pairs->bytes, value.at, cursor_left(&value));
 }
 
 static enum err render(const struct merge *m, const char *subdir, struct buf *ret)
@@ -150,21 +175,25 @@ static enum err render(const struct merge *m, const char *subdir, struct buf *re
     struct buf all;
 
     buf_init(&all, CONDA_LIST_MOST);
-    msgpack_map(&all, 3);
+    msgpack_map(&all, 3 + m->others.count);
     msgpack_text(&all, "version");
     buf_u8(&all, 1);
     msgpack_text(&all, "info");
-    msgpack_map(&all, 3);
+    msgpack_map(&all, 3 + m->info.count);
     msgpack_text(&all, "subdir");
     msgpack_text(&all, subdir);
     msgpack_text(&all, "base_url");
     msgpack_text(&all, "");
     msgpack_text(&all, "shards_base_url");
     msgpack_text(&all, "./shards/");
+    (void)buf_add(&all, m->info.bytes.data, m->info.bytes.length);
     msgpack_text(&all, "shards");
-    msgpack_map(&all, m->count);
-    (void)buf_add(&all, m->shards.data, m->shards.length);
-    enum err e = buf_err(&all) ? ERR_TOO_BIG : archive_zstd(all.data, all.length, ret);
+    msgpack_map(&all, m->shards.count);
+    (void)buf_add(&all, m->shards.bytes.data, m->shards.bytes.length);
+    (void)buf_add(&all, m->others.bytes.data, m->others.bytes.length);
+    bool is_whole = !buf_err(&all) && !buf_err(&m->shards.bytes) && !buf_err(&m->info.bytes) &&
+                    !buf_err(&m->others.bytes);
+    enum err e = is_whole ? archive_zstd(all.data, all.length, ret) : ERR_TOO_BIG;
     buf_free(&all);
     return e;
 }
@@ -184,7 +213,7 @@ static const struct document_kind packed_unsharded_kind = {
     .name = "conda-packed-unsharded", .limit = CONDA_REPODATA_MOST, .streamed = true, .instead = plain_instead
 };
 
-/* NOT_FOUND: no member has the subdir, or one has no shards. Clients then read
+/* NOT_FOUND: no member has the subdir, one has no shards, or the policy applies. Clients then read
  * repodata.json, which has all members. */
 static enum err members_merge(struct merge *m, const struct document_source *sources, unsigned count,
                               struct why *why)
@@ -195,34 +224,38 @@ static enum err members_merge(struct merge *m, const struct document_source *sou
         if (s->kind == &unsharded_kind || s->kind == &packed_unsharded_kind)
             return fail(why, ERR_NOT_FOUND,
                         "the member '%.60s' has no shards, so clients fall back to repodata.json", s->repo);
-        enum err e = member_merge(m, s, why);
+        m->from = s;
+        enum err e = conda_shards_read(&m->reader, s, why);
         if (e && e != ERR_NOT_FOUND)
             return e;
+        if (m->is_under_policy)
+            return fail(why, ERR_NOT_FOUND,
+                        "a cooldown or a block applies to '%.60s', so clients fall back to repodata.json",
+                        s->repo);
         read += !e;
     }
     return read ? OK : ERR_NOT_FOUND;
 }
 
-static const struct document_kind places_kind;
-
-/* The variant: registry_name_rules. */
 static enum err list_compose(const struct document_request *q, const struct document_source *sources,
                              unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
 {
-    struct merge m = { .reader = { .each = merge_each, .arena = q->arena },
-                       .rules = q->variant,
-                       .seen = json_object(),
-                       .answer = q->kind == &places_kind ? NULL : answer };
+    struct merge m = { .reader = { .each = merge_each, .other = merge_other, .arena = q->arena },
+                       .q = q,
+                       .answer = answer,
+                       .seen = json_object() };
 
-    buf_init(&m.shards, CONDA_LIST_MOST);
+    buf_init(&m.shards.bytes, CONDA_LIST_MOST);
+    buf_init(&m.info.bytes, CONDA_LIST_MOST);
+    buf_init(&m.others.bytes, CONDA_LIST_MOST);
     enum err e = conda_hosted_names(sources, count, q->arena, &m.hosted, why);
     if (!e)
         e = members_merge(&m, sources, count, why);
-    if (!e && !m.answer)
-        e = buf_err(&m.shards) ? ERR_TOO_BIG : buf_add(ret, m.shards.data, m.shards.length);
-    else if (!e)
+    if (!e)
         e = render(&m, path_file_name(conda_folder_of(q->arena, q->path)), ret);
-    buf_free(&m.shards);
+    buf_free(&m.shards.bytes);
+    buf_free(&m.info.bytes);
+    buf_free(&m.others.bytes);
     json_decref(m.seen);
     conda_answer(answer, CONDA_SHARD_TYPE);
     return e;
@@ -238,15 +271,6 @@ static bool repodata_instead(const struct document *d, struct arena *a, struct d
 static const struct document_kind list_kind = { LIST("conda-shards"), .catalog = true };
 static const struct document_kind group_list_kind = { LIST("conda-group-shards"), .catalog = true,
                                                       .instead = repodata_instead };
-static const struct document_kind places_kind = { LIST("conda-shard-places") };
-
-struct document conda_shard_places(struct http_request *req, const struct repo *repo, const char *folder)
-{
-    struct document d = conda_document(&req->arena, &places_kind, folder, CONDA_SHARDS, CONDA_SHARD_LIST);
-
-    d.variant = registry_name_rules(worker_of(req)->registry, &req->arena, repo);
-    return d;
-}
 
 void conda_shards_get(struct http_request *req, const struct repo *repo, const char *folder)
 {
@@ -265,14 +289,19 @@ const char *conda_url(struct arena *a, const char *base, const char *file)
     return arena_printf(a, "%s%s%s", base, !*base || base[strlen(base) - 1] == '/' ? "" : "/", file);
 }
 
-bool conda_shard_document(struct arena *a, const struct document_kind *kind, const char *folder,
-                          const char *shards_url, const char *hex, struct document *ret)
+const struct document_kind conda_shard_kind = { .name = "conda-shard",
+                                                .limit = CONDA_LIST_MOST,
+                                                .whole = conda_shard_list_path };
+DOCUMENT_NAMED(conda_shard_kind);
+
+bool conda_shard_document(struct arena *a, const char *folder, const char *shards_url, const char *hex,
+                          struct document *ret)
 {
     struct digest_values digest = { .kinds = DIGEST_SHA256 };
 
     if (strlen(hex) != 64 || !hex_decode(hex, 64, digest.sha256))
         return false;
-    *ret = (struct document){ .kind = kind,
+    *ret = (struct document){ .kind = &conda_shard_kind,
                               .path = arena_printf(a, ".index/%s/shard/%s", folder, hex),
                               .url_path = arena_printf(a, "%s%s" CONDA_SHARD_SUFFIX, shards_url, hex),
                               .forever = true,
@@ -306,8 +335,6 @@ void conda_shard_get(struct http_request *req, const struct repo *repo, const ch
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", file);
         return;
     }
-    if (conda_judged_shard_get(req, repo, folder, want.expected.sha256))
-        return;
     http_set_header(req, "Cache-Control", "max-age=31536000, immutable");
     registry_file(req, repo, &want, reply_fail);
 }

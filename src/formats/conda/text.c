@@ -7,6 +7,7 @@
 #include "pantera/base/json.h"
 
 #define PACK_FROM KIB(256)
+#define UNKNOWN_BYTES_MAX MIB(16) /* of one value */
 
 /* --- reading --- */
 
@@ -21,42 +22,157 @@ static bool is_packed(const struct document_source *s)
     return !input_end(&in, OK, NULL) && packed;
 }
 
-void repodata_open(struct repodata_reader *r, const struct document_source *s)
+static void text_open(struct repodata_reader *r)
 {
-    *r = (struct repodata_reader){ .source = s };
-    document_input(s, &r->in);
-    if (is_packed(s))
+    document_input(r->source, &r->in);
+    if (is_packed(r->source))
         archive_unpack_input(&r->in);
     r->json = span_stream_of(&r->in);
+    r->ended = false;
     if (!span_stream_enter(&r->json))
         r->json.bad = true;
 }
 
-void repodata_abandon(struct repodata_reader *r)
+static void text_abandon(struct repodata_reader *r)
 {
     span_stream_release(&r->json);
     (void)!input_end(&r->in, OK, NULL);
 }
 
+void repodata_open(struct repodata_reader *r, const struct document_source *s)
+{
+    *r = (struct repodata_reader){ .source = s };
+    text_open(r);
+}
+
+void repodata_abandon(struct repodata_reader *r)
+{
+    text_abandon(r);
+    json_decref(r->info);
+}
+
 bool repodata_next(struct repodata_reader *r, struct span *ret_key)
 {
-    r->begun = true;
     r->ended = r->ended || !span_stream_key(&r->json, ret_key);
+    r->has_seen_all |= r->ended;
     return !r->ended;
 }
 
-bool repodata_find(struct repodata_reader *r, const char *key)
+/* Skips the rest of the object that was entered. Returns whether it had members. */
+static bool members_skip(struct span_stream *json)
 {
-    bool may_be_behind = r->begun;
+    bool has_members = false;
 
-    for (struct span found; repodata_next(r, &found); span_stream_skip(&r->json))
-        if (span_is(found, key))
-            return true;
-    if (!may_be_behind || r->json.bad)
+    for (struct span key; span_stream_key(json, &key); has_members = true)
+        span_stream_skip(json);
+    return has_members;
+}
+
+/* An object is read member by member, because it may be too large to keep. */
+static void value_copy(struct span_stream *json, struct buf *ret)
+{
+    if (!span_stream_at_object(json) || !span_stream_enter(json)) {
+        struct span value = span_stream_value(json);
+        (void)buf_add(ret, value.at, value.size);
+        return;
+    }
+    (void)buf_puts(ret, "{");
+    for (struct span key; span_stream_key(json, &key);) {
+        (void)buf_printf(ret, "%s\"%.*s\":", ret->length > 1 ? "," : "", (int)key.size, key.at);
+        struct span value = span_stream_value(json);
+        (void)buf_add(ret, value.at, value.size);
+    }
+    (void)buf_puts(ret, "}");
+}
+
+/* Reads a value that could be passed on. Returns its text, or null. */
+static json_t *passed_value_read(struct span_stream *json)
+{
+    struct buf text;
+
+    buf_init(&text, UNKNOWN_BYTES_MAX);
+    value_copy(json, &text);
+    bool is_passed =
+        !json->bad && !buf_err(&text) && !conda_may_hold_records((struct span){ text.data, text.length });
+    json_t *value = is_passed ? json_stringn_nocheck(text.data, text.length) : json_null();
+    buf_free(&text);
+    return value;
+}
+
+static void unknown_read(struct repodata_reader *r, struct span key)
+{
+    struct arena a;
+
+    arena_init(&a);
+    const char *name = arena_printf(&a, "%s%.*s", r->is_in_v3 ? "v3/" : "", (int)key.size, key.at);
+    enum conda_passing passing = r->is_in_v3 ? CONDA_LEAVE_OUT : conda_key_passing(name);
+    if (passing == CONDA_REPLACE)
+        span_stream_skip(&r->json);
+    else if (passing == CONDA_PASS)
+        json_object_set_new(r->unknown, name, passed_value_read(&r->json));
+    else if (!span_stream_enter(&r->json) || members_skip(&r->json)) /* An empty map is no loss. */
+        json_object_set_new(r->unknown, name, json_null());
+    arena_release(&a);
+}
+
+/* Reads one key. If its value is the map `wanted`, enters it and returns true. */
+static bool step(struct repodata_reader *r, const struct conda_map *wanted)
+{
+    struct span key;
+
+    if (r->is_in_v3 ? !span_stream_key(&r->json, &key) : !repodata_next(r, &key)) {
+        r->is_in_v3 = false;
         return false;
-    repodata_abandon(r);
-    repodata_open(r, r->source);
-    return repodata_find(r, key);
+    }
+    const struct conda_map *map = conda_map_of(key, r->is_in_v3);
+    if (map) {
+        bool is_entered = span_stream_enter(&r->json);
+        r->has_map[map - conda_maps] |= is_entered && (map == wanted || members_skip(&r->json));
+        return is_entered && map == wanted;
+    }
+    if (!r->is_in_v3 && span_is(key, "v3"))
+        r->is_in_v3 = span_stream_enter(&r->json);
+    else if (!r->is_in_v3 && !r->info && span_is(key, "info"))
+        r->info = span_json(span_stream_value(&r->json));
+    else if (r->unknown && !r->has_seen_all)
+        unknown_read(r, key);
+    else
+        span_stream_skip(&r->json);
+    return false;
+}
+
+static bool enter_ahead(struct repodata_reader *r, const struct conda_map *map)
+{
+    while (!r->ended)
+        if (step(r, map))
+            return true;
+    return false;
+}
+
+bool repodata_enter(struct repodata_reader *r, const struct conda_map *map)
+{
+    const bool *has_map = &r->has_map[map - conda_maps];
+
+    if ((*has_map || !r->has_seen_all) && enter_ahead(r, map))
+        return true;
+    if (!*has_map || r->json.bad)
+        return false;
+    text_abandon(r);
+    text_open(r);
+    return enter_ahead(r, map);
+}
+
+json_t *repodata_info(struct repodata_reader *r)
+{
+    while (!r->info && !r->has_seen_all)
+        step(r, NULL);
+    return r->info;
+}
+
+void repodata_see_all(struct repodata_reader *r)
+{
+    while (!r->has_seen_all)
+        step(r, NULL);
 }
 
 enum err repodata_close(struct repodata_reader *r, enum err e, struct why *why)
@@ -65,18 +181,18 @@ enum err repodata_close(struct repodata_reader *r, enum err e, struct why *why)
         repodata_abandon(r);
         return e;
     }
-    for (struct span key; repodata_next(r, &key);)
-        span_stream_skip(&r->json);
+    enter_ahead(r, NULL);
     if (!span_stream_end(&r->json))
         e = fail(why, ERR_UPSTREAM, "the repodata.json of '%.60s' is not a JSON object", r->source->repo);
+    json_decref(r->info);
     return input_end(&r->in, e, why);
 }
 
 const char *repodata_base_url(struct repodata_reader *r, struct arena *a)
 {
-    struct span info = repodata_find(r, "info") ? span_stream_value(&r->json) : (struct span){ 0 };
+    const char *url = json_string_value(json_object_get(repodata_info(r), "base_url"));
 
-    return json_string_value(json_in(a, span_json(span_get(info, "base_url"))));
+    return url ? arena_strdup(a, url) : NULL;
 }
 
 /* --- writing --- */

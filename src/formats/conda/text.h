@@ -6,20 +6,31 @@
 
 #include "pantera/archive/stream.h"
 #include "pantera/parse/span_stream.h"
-#include "pantera/registry/document.h"
+#include "src/formats/conda/conda.h"
 
 /* Must not move while it is open. */
 struct repodata_reader {
     struct span_stream json; /* inside the outermost object */
+    /* Set it to an object to collect the keys that the reader passes and does not know. Each gets the text of
+     * its value, or null if it must be left out. The caller owns it. */
+    json_t *unknown;
+    /* private */
     struct input in;
     const struct document_source *source;
-    bool begun, ended; /* a key of that object was read; all were */
+    json_t *info;
+    bool ended, is_in_v3;
+    bool has_seen_all;             /* The text was read to its end once. */
+    bool has_map[CONDA_MAP_COUNT]; /* as far as it was read */
 };
 void repodata_open(struct repodata_reader *r, const struct document_source *s);
-/* Moves to the value of a key of the outermost object, which the caller must then read to its end. Keys in
- * the order of the text need only one pass. False: there is no such key. */
-bool repodata_find(struct repodata_reader *r, const char *key);
-/* Reads the next key of the outermost object. */
+/* Enters a map of records, which the caller must then read to its end. Maps in the order of the text need
+ * only one pass. False: it has no records. */
+bool repodata_enter(struct repodata_reader *r, const struct conda_map *map);
+/* The value of "info", which the reader owns; or NULL. */
+json_t *repodata_info(struct repodata_reader *r);
+/* Reads on until `unknown` is complete. */
+void repodata_see_all(struct repodata_reader *r);
+/* Instead of the functions above: reads the next key of the outermost object. */
 bool repodata_next(struct repodata_reader *r, struct span *ret_key);
 /* Reads the rest and frees the reader. Returns an error of the text, or else `e`. */
 enum err repodata_close(struct repodata_reader *r, enum err e, struct why *why);

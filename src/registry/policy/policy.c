@@ -304,37 +304,21 @@ struct policy_verdict_of policy_known(const struct policy_view *v, const char *v
     return ret;
 }
 
-static uint64_t mix(uint64_t hash, uint64_t value)
+bool policy_applies_to(const struct policy_view *v, const char *package)
 {
-    return (hash ^ value) * 0x100000001b3u + (hash >> 32) + 1;
-}
-
-/* The times of blocks and decisions count too, because the later of the two wins (judge_blocks). */
-uint64_t policy_fingerprint(const struct policy_view *v, const char *package)
-{
-    uint64_t hash = 0;
     struct arena a;
 
+    if (v->rule.enabled || v->digest_count) /* A digest does not tell its package. */
+        return true;
     arena_init(&a);
     const char *key = package_key(&a, v->type, package), *prefix = arena_printf(&a, "%s ", key);
-    if (v->rule.enabled)
-        hash = mix(mix(mix(1, (uint64_t)v->rule.age_ms), v->rule.unknown), (uint64_t)v->rule.frozen_ms);
-    if (v->digest_count) /* a digest does not tell its package */
-        hash = mix(hash, v->digests_hash);
-    for (unsigned i = 0; i < v->exemption_count; i++)
-        hash =
-            mix(mix(hash, hash_text(v->exemptions[i].what.key)), hash_text(v->exemptions[i].what.versions));
-    for (unsigned i = policy_blocks_from(v->blocks, v->block_count, key);
-         i < v->block_count && strcmp(v->blocks[i].key, key) == 0; i++)
-        hash = mix(mix(mix(hash, hash_text(v->blocks[i].versions)), (uint64_t)v->blocks[i].until_ms),
-                   (uint64_t)v->blocks[i].created_ms);
+    unsigned block = policy_blocks_from(v->blocks, v->block_count, key);
+    bool applies = block < v->block_count && strcmp(v->blocks[block].key, key) == 0;
     for (const struct policy_row *row = v->count ? v->rows + policy_rows_from(v, prefix) : NULL;
          row && row < v->rows + v->count && strncmp(row->version, prefix, strlen(prefix)) == 0; row++)
-        if (!row->by_age)
-            hash = mix(mix(mix(hash, hash_text(row->version)), row->allowed),
-                       (uint64_t)(row->allowed ? row->released_ms : row->until_ms));
+        applies |= !row->by_age && !row->allowed;
     arena_release(&a);
-    return hash;
+    return applies;
 }
 
 void policy_record(struct worker *w, const struct repo *repo, const char *package, const char *version,

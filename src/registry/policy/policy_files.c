@@ -29,7 +29,6 @@ static void digest_add(const struct block *b, void *arg)
     /* One build of a snapshot does not stand for its version. */
     if (block_exempts(b, v->repo_id) || (l->path && file_identify(&v->arena, v->type, l->path).build))
         return;
-    v->digests_hash += hash_text(b->key) ^ (uint64_t)b->until_ms;
     v->digests = arena_grow(&v->arena, v->digests, v->digest_count, sizeof *v->digests);
     v->digests[v->digest_count++] = (struct policy_block){ .key = arena_strdup(&v->arena, b->key),
                                                            .versions = arena_strdup(&v->arena, l->version),

@@ -587,7 +587,6 @@ static void decisions_parcel(struct parcel *p, struct policy_view *v)
     }
     blocks_parcel(p, &v->blocks, &v->block_count);
     blocks_parcel(p, &v->digests, &v->digest_count);
-    PARCEL_NUMBER(p, v->digests_hash);
     parcel_list(p, &v->dates, &v->date_count, sizeof *v->dates);
     for (unsigned i = 0; i < v->date_count; i++) {
         parcel_text(p, &v->dates[i].version);

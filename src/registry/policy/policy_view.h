@@ -57,7 +57,6 @@ struct policy_view {
     unsigned block_count, block_capacity;
     struct policy_block *digests; /* sorted by key; `versions` is the version of the stored file */
     unsigned digest_count;
-    uint64_t digests_hash;     /* of their keys and ends */
     struct policy_date *dates; /* sorted by version */
     unsigned date_count;
     struct policy_exemption *exemptions;

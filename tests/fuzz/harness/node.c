@@ -284,7 +284,7 @@ STAND_IN(bool, registry_judges, struct worker *w, const struct repo *repo, const
     return repository_kind(repo) == REPO_GROUP;
 }
 
-STAND_IN(uint64_t, policy_fingerprint, const struct policy_view *v, const char *package)
+STAND_IN(bool, policy_applies_to, const struct policy_view *v, const char *package)
 {
     return strlen(package) % 2;
 }

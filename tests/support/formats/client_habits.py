@@ -431,7 +431,7 @@ class Conda(Habits):
         return super().words(package) | {"FILE": f"{package}-1.0.0-0.tar.bz2", "SUBDIR": "noarch"}
 
     def prepare(self, w):
-        conda = script("conda-install", "conda-client", "conda=25") + "/conda"
+        conda = script("conda-install", "conda-client", "conda=26.7") + "/conda"
         w.program("conda", f'exec {conda} "$@" --yes --solver classic --prefix ~/env')
         w.env |= {"CONDA_PKGS_DIRS": f"{w.home}/pkgs", "CONDA_NOTIFY_OUTDATED_CONDA": "false"}
         w.env |= {"CONDA_NUMBER_CHANNEL_NOTICES": "0", "CONDA_CHANNEL_ALIAS": w.home.as_uri()}

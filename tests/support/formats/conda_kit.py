@@ -76,31 +76,43 @@ def build(name, version, days=30, number="0", file=None, **more):
     return file or f"{name}-{version}-{number}.tar.bz2", data, {**record, **more}
 
 
+def record_maps(builds):
+    """Records with conditional dependencies belong in "v3" (CEP 48)."""
+    maps = {"packages": {}, "packages.conda": {}}
+    for file, _, record in builds:
+        if "[when=" in str(record):
+            maps.setdefault("v3", {"tar.bz2": {}})["tar.bz2"][file.removesuffix(".tar.bz2")] = record
+        else:
+            maps["packages"][file] = record
+    return maps
+
+
 def publish(up, builds, form="repodata.json", folder="noarch", base=None):
     """Gives the upstream the files, without Last-Modified, and one form of the index."""
     info = {"subdir": "noarch", **({"base_url": base} if base else {})}
     for file, data, _ in builds:
         up.files[f"{'elsewhere' if base else folder}/{file}"] = data
     if form != "shards":
-        index = {
-            "info": info,
-            "packages": {file: record for file, _, record in builds},
-            "packages.conda": {},
-            "repodata_version": 2 if base else 1,
-        }
+        index = {"info": info, **record_maps(builds), "repodata_version": 2 if base else 1}
         text = json.dumps(index).encode()
         up.files[f"{folder}/{form}"] = zstd(text) if form.endswith(".zst") else text
         return
     shards = {}
     for name in {record["name"] for _, _, record in builds}:
-        own = {
-            file: {**r, "sha256": bytes.fromhex(r["sha256"])} for file, _, r in builds if r["name"] == name
-        }
-        shard = zstd(msgpack({"packages": own, "packages.conda": {}, "removed": []}))
+        own = [(file, data, {**r, "sha256": bytes.fromhex(r["sha256"])})
+               for file, data, r in builds if r["name"] == name]
+        shard = zstd(msgpack({**record_maps(own), "removed": []}))
         shards[name] = hashlib.sha256(shard).digest()
         up.files[f"{folder}/shards/{shards[name].hex()}.msgpack.zst"] = shard
     index = {"version": 1, "info": {"base_url": "", "shards_base_url": "./shards/", **info}, "shards": shards}
     up.files[f"{folder}/repodata_shards.msgpack.zst"] = zstd(msgpack(index))
+
+
+def versions(place, repo, package):
+    """As repodata.json lists them."""
+    index = place.get(repo, "noarch/repodata.json").json()
+    maps = [index["packages"], index["packages.conda"], *index.get("v3", {}).values()]
+    return sorted(r["version"] for records in maps for r in records.values() if r["name"] == package)
 
 
 def upload(place, name, version, subdir="noarch", **more):

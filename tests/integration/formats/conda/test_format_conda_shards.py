@@ -1,17 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Shards stay available under blocks and cooldowns, and lack the builds that these refuse."""
+"""A shard's name is its digest, so clients read repodata.json while a block or a cooldown applies."""
 
 import hashlib
-import json
 import os
-import re
 import subprocess
 import threading
+import time
 
 import pytest
 
 import tools
-from conda_kit import SHARD_LIST, build, install, micromamba_creates, msgpack, publish, upload
+from conda_kit import SHARD_LIST, build, install, micromamba_creates, msgpack, publish, upload, versions
 from condas import zstd
 from format_bench import WEEK
 from pantera import PASSWORD, USER
@@ -27,68 +26,51 @@ def shard_name(place, repo, package):
     return names[names.index(package.encode() + b"\xc4\x20") + len(package) + 2 :][:32].hex()
 
 
-def shard(place, repo, name):
-    return place.get(repo, f"noarch/shards/{name}.msgpack.zst")
+def has_shards(place, repo, package):
+    """Also checks the digest of the package's shard."""
+    status = place.admin.repo("GET", f"/{repo}/{SHARD_LIST}").status
+    if status != 200:
+        assert status == 404
+        return False
+    name = shard_name(place, repo, package)
+    assert hashlib.sha256(place.get(repo, f"noarch/shards/{name}.msgpack.zst").body).hexdigest() == name
+    return True
 
 
-def versions(place, repo, package, name=None):
-    text = zstd(shard(place, repo, name or shard_name(place, repo, package)).body, "-d")
-    return sorted(re.findall(rf"{package}-([\d.]+)-0\.tar\.bz2", text.decode("latin-1")))
-
-
-def test_a_block_changes_only_the_shard_of_its_package(place):
-    publish(place.up, [build("tool", "1.0"), build("tool", "2.0"), build("other", "1.0")], "shards")
+def test_only_a_block_of_a_listed_package_takes_the_shards_away(place):
+    publish(place.up, [build("tool", "1.0"), build("tool", "2.0")], "shards")
     for version in "1.0", "2.0":
         assert upload(place, "ours", version).status == 201
     asked = [(place.proxy, "tool"), (place.group, "tool"), (place.hosted, "ours"), (place.group, "ours")]
-    before = [shard_name(place, *one) for one in asked]
-    for package in "tool", "ours":
-        place.block(package, "2.0")
-    blocked = [shard_name(place, *one) for one in asked]
-    assert not set(before) & set(blocked), "clients would use the shard in their cache"
+    place.block("elsewhere", "2.0")
+    assert [has_shards(place, *one) for one in asked] == [True] * 4
+    place.block("tool", "2.0")
+    assert [has_shards(place, *one) for one in asked] == [False, False, True, False]
+    place.block("ours", "2.0")
+    assert [has_shards(place, *one) for one in asked] == [False] * 4
     assert [versions(place, *one) for one in asked] == [["1.0"]] * 4
-    assert "immutable" not in shard(place, place.group, blocked[1]).headers["Cache-Control"]
-    other = shard_name(place, place.group, "other")
-    assert hashlib.sha256(shard(place, place.group, other).body).hexdigest() == other
-    place.block("tool", "1.0")
-    assert shard_name(place, place.group, "tool") != blocked[1]
-    assert not versions(place, place.group, "tool")
     place.bench.unblock()
-    assert [shard_name(place, *one) for one in asked] == before
-    assert versions(place, place.group, "tool", blocked[1]) == ["1.0", "2.0"]
+    assert [has_shards(place, *one) for one in asked] == [True] * 4
 
 
-def test_a_block_that_overrules_an_unblocking_changes_the_name_of_the_shard(place):
-    publish(place.up, [build("tool", "1.0"), build("tool", "2.0")], "shards")
-    decision = {"artifact": "tool", "version": "2.0"}
-    place.block("tool", "2.0")
-    place.admin.must("POST", f"/repositories/{place.proxy}/cooldown/unblock", decision)
-    allowed = shard_name(place, place.group, "tool")
-    assert versions(place, place.group, "tool") == ["1.0", "2.0"]
-    place.bench.unblock()
-    place.block("tool", "2.0")
-    blocked = shard_name(place, place.group, "tool")
-    assert versions(place, place.group, "tool") == ["1.0"]
-    assert blocked != allowed, "clients would use the shard in their cache"
-    place.admin.must("POST", f"/repositories/{place.proxy}/cooldown/unblock", decision)
-    assert versions(place, place.group, "tool") == ["1.0", "2.0"]
-    assert shard_name(place, place.group, "tool") != blocked
-
-
-def test_a_cooldown_leaves_young_builds_out_of_shards(place):
+@pytest.mark.parametrize("forms", [["shards"], ["shards", "repodata.json.zst"]], ids=" and ".join)
+def test_a_cooldown_takes_the_shards_away_and_leaves_young_builds_out(place, forms):
     builds = [build("tool", "1.0", 300), build("tool", "3.0", 1)]
-    publish(place.up, builds, "shards")
     place.configure_proxy(cooldown=WEEK)
-    old_name = shard_name(place, place.group, "tool")
-    assert versions(place, place.group, "tool") == versions(place, place.proxy, "tool") == ["1.0"]
-    publish(place.up, [*builds, build("tool", "2.0", 30)], "shards")
-    assert shard_name(place, place.group, "tool") != old_name
-    assert versions(place, place.group, "tool", old_name) == ["1.0", "2.0"]
-    place.configure_proxy(cooldown={"duration": "PT1H"})
-    assert versions(place, place.group, "tool") == ["1.0", "2.0", "3.0"]
-    publish(place.up, [build("other", "1.0")], "shards")
-    place.get(place.group, f"noarch/shards/{old_name}.msgpack.zst", 404)
-    assert not any("repodata.json" in path for _, path, _ in place.up.log)
+    for more, listed in ([], ["1.0"]), ([build("tool", "2.0", 30)], ["1.0", "2.0"]):
+        for form in forms:
+            publish(place.up, builds + more, form)
+        for repo in place.proxy, place.group:
+            assert b"fall back to repodata.json" in place.get(repo, SHARD_LIST, 404).body
+            assert versions(place, repo, "tool") == listed
+    assert bool(place.bench.asked("/shards/")) == (forms == ["shards"])
+
+
+def test_too_many_shards_without_repodata_are_an_error_and_not_an_empty_channel(place):
+    shards = {f"p{number}": bytes(32) for number in range(1001)}
+    place.up.files[SHARD_LIST] = zstd(msgpack({"version": 1, "info": {}, "shards": shards}))
+    place.configure_proxy(cooldown=WEEK)
+    assert b"more than 1000 shards" in place.get(place.group, "noarch/repodata.json", 502).body
 
 
 @pytest.mark.parametrize("form", ["repodata.json", "repodata.json.zst"])
@@ -159,7 +141,7 @@ def test_an_empty_shard_does_not_count_as_having_the_package(place):
 def test_a_package_that_left_the_list_of_shards_stays_unlisted_during_an_outage(place):
     first, other = cache_the_first_of_two_builds(place, "shards")
     publish(place.up, [build("unrelated", "1.0")], "shards")
-    place.get(place.group, SHARD_LIST)
+    place.get(place.group, SHARD_LIST, 404)  # The proxy reads the new list, although it has a cooldown.
     for path in (SHARD_LIST, "noarch/repodata.json.zst", "noarch/repodata.json"):
         place.up.faults[path] = place.up.status(500)
     assert place.get(place.group, f"noarch/{first[0]}").body == other[1]
@@ -180,7 +162,7 @@ def test_a_cached_file_does_not_wait_for_the_new_shard_of_a_silent_upstream(plac
     assert (got.body, {path for _, path, _ in place.up.log}) == (first[1], {SHARD_LIST})
 
 
-def test_each_member_judges_its_own_shards(place):
+def test_each_member_applies_its_own_cooldown(place):
     second = place.name + "-second"
     publish(place.up, [build("tool", "1.0", 300), build("tool", "2.0", 1)], "shards")
     builds = [build("tool", "9.0"), build("lib", "1.0", 1), build("lib", "0.1")]
@@ -192,32 +174,51 @@ def test_each_member_judges_its_own_shards(place):
     assert versions(place, place.group, "lib") == ["0.1"]
 
 
-@pytest.mark.long
-def test_clients_install_from_judged_shards(place, tmp_path):
-    """The upstream has no repodata.json to which a client could fall back."""
+def rattler_installs(home, place, repo):
+    folder = install(home / f"rattler{time.monotonic_ns()}", place.admin.node, repo, "tool")
+    return (folder / "share/tool/text").read_text()
+
+
+def micromamba_installs(home, place, repo):
+    return micromamba_creates(home, place, repo, "tool")["tool"]
+
+
+def client_run(home, *words):
+    """The client's cache stays in `home`."""
+    (home / ".netrc").write_text(f"machine 127.0.0.1 login {USER} password {PASSWORD}\n")
+    env = {"PATH": os.environ["PATH"], "HOME": home, "CONDA_PKGS_DIRS": home / "pkgs"}
+    run = subprocess.run(words, env=env, capture_output=True, text=True, check=False, timeout=180)
+    assert run.returncode == 0, run.stdout + run.stderr
+
+
+def conda_installs(home, place, repo):
+    conda = tools.script("conda-install", "conda-client", "conda=26.7") + "/conda"
+    prefix, channel = home / f"env{time.monotonic_ns()}", f"http://127.0.0.1:{place.admin.node.port}/{repo}"
+    client_run(home, conda, "create", "--yes", "-p", prefix, "--override-channels", "-c", channel, "tool")
+    return (prefix / "share/tool/text").read_text()
+
+
+def pixi_installs(home, place, repo):
+    pixi = tools.script("conda-install", "pixi", "pixi=0.69") + "/pixi"
+    project, channel = home / f"pixi{time.monotonic_ns()}", f"http://127.0.0.1:{place.admin.node.port}/{repo}"
+    client_run(home, pixi, "init", "-c", channel, project)
+    client_run(home, pixi, "add", "--manifest-path", project, "tool")
+    return (project / ".pixi/envs/default/share/tool/text").read_text()
+
+
+@pytest.mark.parametrize("installs", [
+    rattler_installs,
+    *(pytest.param(f, marks=pytest.mark.long) for f in (conda_installs, micromamba_installs, pixi_installs)),
+])
+@pytest.mark.parametrize("role", ["proxy", "group"])
+def test_a_client_that_has_used_shards_follows_a_cooldown_and_a_block(place, tmp_path, installs, role):
     builds = [build("tool", "1.0", 300), build("tool", "2.0", 30), build("tool", "3.0", 1)]
-    publish(place.up, builds, "shards")
+    for form in "shards", "repodata.json.zst":
+        publish(place.up, builds, form)
+        publish(place.up, [], form, "linux-64")
+    repo = getattr(place, role)
+    assert installs(tmp_path, place, repo) == "3.0"
     place.configure_proxy(cooldown=WEEK)
-    for version in "2.0", "1.0":
-        assert micromamba_creates(tmp_path, place, place.group, "tool") == {"tool": version}
-        folder = install(tmp_path / version, place.admin.node, place.group, "tool")
-        assert (folder / "share/tool/text").read_text() == version
-        if version == "2.0":
-            place.block("tool", "2.0")
-
-
-@pytest.mark.long
-def test_conda_sees_a_block_although_it_has_cached_the_shard(place, tmp_path):
-    publish(place.up, [build("tool", version) for version in ("1.0", "2.0", "3.0")], "shards")
-    publish(place.up, [], "shards", "linux-64")
-    conda = tools.script("conda-install", "conda-index", "conda-index=0.13") + "/conda"
-    (tmp_path / ".netrc").write_text(f"machine 127.0.0.1 login {USER} password {PASSWORD}\n")
-    channel = f"http://127.0.0.1:{place.admin.node.port}/{place.group}"
-    command = [conda, "create", "--dry-run", "--json", "-p", tmp_path / "env", "--override-channels"]
-    env = {"PATH": os.environ["PATH"], "HOME": tmp_path, "CONDA_PKGS_DIRS": tmp_path / "pkgs"}
-    for version in "3.0", "2.0", "1.0":  # the shard has its digest as its name, then two aliases
-        words = [*command, "-c", channel, "tool"]
-        run = subprocess.run(words, env=env, capture_output=True, text=True, check=False, timeout=180)
-        assert run.returncode == 0, run.stdout + run.stderr
-        assert [link["version"] for link in json.loads(run.stdout)["actions"]["LINK"]] == [version]
-        place.block("tool", version)
+    assert installs(tmp_path, place, repo) == "2.0"
+    place.block("tool", "2.0")
+    assert installs(tmp_path, place, repo) == "1.0"
