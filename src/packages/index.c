@@ -7,6 +7,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/package.h"
+#include "pantera/packages/unknown.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/entry_owners.h"
 #include "pantera/registry/recall.h"
@@ -68,7 +69,7 @@ static bool release_claim(const struct document_request *q, const struct documen
 }
 
 static void merge(const struct document_request *q, struct releases *all, const struct document_source *s,
-                  const struct releases *from, struct refusal *last)
+                  const struct releases *from, struct refusal *last, struct unknown_fields *unknown)
 {
     struct release recalled;
 
@@ -78,6 +79,10 @@ static void merge(const struct document_request *q, struct releases *all, const 
             recall_note_available(s->recall, NULL, r->version);
         else if (is_allowed(s, r, last))
             releases_add(all, r);
+        if (unknown->texts && !releases_find(all, release_key(r), r->variant)) {
+            unknown_fields_hide(unknown, r->version);
+            unknown_fields_hide(unknown, release_key(r));
+        }
     }
     for (const struct served_entry *entry; (entry = recall_next(s->recall));)
         if (upstream_release_read(all->arena, entry->text, &recalled) && release_claim(q, s, all, &recalled))
@@ -89,13 +94,17 @@ enum err package_compose(const struct document_request *q, const struct document
 {
     struct releases all, one;
     struct refusal last = { 0 };
+    struct unknown_fields unknown = { .q = q, .answer = answer };
 
     releases_init(&all, q->arena);
+    for (unsigned i = 0; i < count; i++)
+        if (q->kind->read_fields && sources[i].proxied && sources[i].kind == q->kind)
+            q->kind->read_fields(&unknown, &sources[i]);
     for (unsigned i = 0; i < count; i++) {
         enum err e = source_read(&sources[i], q, &one, why);
         if (e)
             return e;
-        merge(q, &all, &sources[i], &one, &last);
+        merge(q, &all, &sources[i], &one, &last, &unknown);
     }
     /* Resolvers try other candidates after a 404, but give up or ask for a password after a 403. */
     if (!all.count && last.reason)
@@ -103,7 +112,8 @@ enum err package_compose(const struct document_request *q, const struct document
                     last.version, last.reason);
     if (!all.count)
         return fail(why, ERR_NOT_FOUND, "no release of '%.150s' is available", q->package);
-    return q->kind->render(q, &all, ret, answer, why);
+    enum err e = q->kind->render(q, &all, ret, answer, why);
+    return e ? e : unknown_fields_write(&unknown, ret);
 }
 
 void package_left_out(const struct document_request *q, struct document_answer *answer, const char *version)

@@ -237,6 +237,7 @@ struct document;
 struct file_facts;
 struct file_want;
 struct releases;
+struct unknown_fields;
 struct document_kind { /* static const; one for each kind of index */
     const char *name;
     size_t limit; /* bytes of one source; TOO_BIG beyond */
@@ -296,6 +297,9 @@ struct document_kind { /* static const; one for each kind of index */
                       struct why *why);
     enum err (*render)(const struct document_request *q, const struct releases *all, struct buf *ret,
                        struct document_answer *answer, struct why *why);
+    /* If `render` writes a JSON object: finds the fields of upstream's index that are passed on in it
+     * (packages/unknown.h). Or NULL. */
+    void (*read_fields)(struct unknown_fields *u, const struct document_source *s);
     /* For indexes without release dates: writes the versions whose dates compose needs to `ret`,
      * at most `room`, each with one of its files. The registry gets the dates from the remote
      * with HEAD, stores them for the whole cluster, and calls `undated` again until it returns

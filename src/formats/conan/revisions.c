@@ -7,6 +7,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "src/formats/common/fields.h"
 #include "src/formats/conan/conan.h"
 
 /* --- paths --- */
@@ -90,6 +91,7 @@ const char *conan_folder(struct arena *a, const struct conan_path *p)
 static enum err revisions_parse(const struct document_source *s, const struct document_request *q,
                                 struct releases *ret, struct why *why)
 {
+    static const char *const known[] = { "revision", "time", NULL };
     json_t *json = json_in(ret->arena, json_read_foreign(s->data, s->size, 0, NULL));
     const json_t *list = json_object_get(json, "revisions"), *item;
     size_t i;
@@ -103,7 +105,8 @@ static enum err revisions_parse(const struct document_source *s, const struct do
             releases_add(ret, &(struct release){ .version = q->variant ? q->variant : revision,
                                                  .key = revision,
                                                  .released_ms = rfc3339_ms(time),
-                                                 .entry = "" });
+                                                 .entry = "",
+                                                 .shared = unknown_of_entry(ret->arena, item, known) });
     }
     return OK;
 }
@@ -120,10 +123,12 @@ static int by_time(const void *x, const void *y)
 static json_t *revision_json(const struct release *r)
 {
     char time[32];
-
-    return json_pack(
+    json_t *revision = json_pack(
         "{s:s, s:o}", "revision", release_key(r), "time",
         json_sprintf("%.19s.%03dZ", clock_rfc3339(r->released_ms, time), (int)(r->released_ms % 1000)));
+
+    json_object_update_missing(revision, r->shared);
+    return revision;
 }
 
 static enum err revisions_render(const struct document_request *q, const struct releases *all,
@@ -191,6 +196,13 @@ static const char *revisions_hosted(struct arena *a, const char *path, const cha
     return releases_path(a, text_without_suffix(a, path + strlen(INDEX_HEAD), INDEX_TAIL));
 }
 
+static void fields_read(struct unknown_fields *u, const struct document_source *s)
+{
+    static const char *const known[] = { "revisions", NULL };
+
+    json_fields_read(u, s, known);
+}
+
 static const struct document_kind revisions_index = {
     .name = "conan-revisions",
     .limit = MIB(4),
@@ -198,6 +210,7 @@ static const struct document_kind revisions_index = {
     .compose = package_compose,
     .parse = revisions_parse,
     .render = revisions_render,
+    .read_fields = fields_read,
 };
 static const struct document_kind latest_index = {
     .name = "conan-latest",

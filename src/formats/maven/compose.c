@@ -52,6 +52,7 @@ static enum err metadata_compose(const struct document_request *q, const struct 
     maven_metadata_init(&rejected, q->arena);
     for (unsigned i = 0; i < count; i++) {
         maven_metadata_init(&part, q->arena);
+        part.keeps_unknown = sources[i].proxied;
         e = maven_metadata_read(&part, sources[i].data, sources[i].size, why);
         if (e)
             return fail(why, ERR_UPSTREAM, "'%.60s' returned an unreadable '%.120s'", sources[i].repo,

@@ -47,6 +47,28 @@ void maven_metadata_add_build(struct maven_metadata *m, const char *timestamp, u
     m->build = build;
 }
 
+/* The first of each name counts. */
+static void unknown_add(struct maven_metadata *m, const struct maven_unknown *u)
+{
+    enum { UNKNOWN_MAX = 32 };
+
+    for (const struct maven_unknown *had = m->unknown; had && had < m->unknown + m->unknown_count; had++)
+        if (had->is_in_versioning == u->is_in_versioning && strcmp(had->name, u->name) == 0)
+            return;
+    if (m->unknown_count == UNKNOWN_MAX)
+        return;
+    m->unknown = arena_grow(m->arena, m->unknown, m->unknown_count, sizeof *m->unknown);
+    m->unknown[m->unknown_count++] = *u;
+}
+
+static bool is_there(const struct maven_metadata *m, const char *version)
+{
+    for (unsigned i = 0; version && i < m->version_count; i++)
+        if (strcmp(m->versions[i], version) == 0)
+            return true;
+    return false;
+}
+
 static bool all_digits(const char *text, size_t length)
 {
     return strlen(text) == length && strspn(text, "0123456789") == length;
@@ -155,6 +177,22 @@ static bool read_versioning(struct reading *r, const char *path, const char *tex
     return true;
 }
 
+static void unknown_read(struct maven_metadata *m, const char *path, const char *text)
+{
+    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-.";
+    static const char known[] =
+        " groupId artifactId version versioning plugins versions snapshot snapshotVersions ";
+    bool is_in_versioning = strncmp(path, VERSIONING, strlen(VERSIONING)) == 0;
+    const char *parent = is_in_versioning ? VERSIONING : "metadata/";
+
+    if (!*text || strncmp(path, parent, strlen(parent)) != 0)
+        return;
+    const char *name = path + strlen(parent);
+    if (!name[strspn(name, letters)] && !strstr(known, arena_printf(m->arena, " %s ", name)))
+        unknown_add(m, &(struct maven_unknown){ arena_strdup(m->arena, name), arena_strdup(m->arena, text),
+                                                .is_in_versioning = is_in_versioning });
+}
+
 static void on_close(void *arg, const char *path, const char *text)
 {
     struct reading *r = arg;
@@ -171,6 +209,8 @@ static void on_close(void *arg, const char *path, const char *text)
     end_group(r, path);
     if (read_versioning(r, path, text))
         return;
+    if (r->m->keeps_unknown)
+        unknown_read(r->m, path, text);
     if (strcmp(path, SNAPSHOT "/classifier") == 0)
         r->snapshot.classifier = arena_strdup(a, text);
     else if (strcmp(path, SNAPSHOT "/updated") == 0)
@@ -184,8 +224,11 @@ enum err maven_metadata_read(struct maven_metadata *m, const char *data, size_t 
 {
     struct reading r = { .m = m, .snapshot = { .classifier = "", .updated = "" } };
     struct xml_reader reader = { .on_close = on_close, .arg = &r, .dialect = XML_ANY_ENCODING };
+    enum err e = xml_read(data, size, &reader, why);
 
-    return xml_read(data, size, &reader, why);
+    for (unsigned i = 0; i < m->unknown_count; i++)
+        m->unknown[i].names_version = is_there(m, m->unknown[i].text);
+    return e;
 }
 
 void maven_metadata_join(struct maven_metadata *m, const struct maven_metadata *part)
@@ -205,6 +248,8 @@ void maven_metadata_join(struct maven_metadata *m, const struct maven_metadata *
         maven_metadata_add_snapshot(m, &part->snapshots[i]);
     for (unsigned i = 0; i < part->plugin_count; i++)
         maven_metadata_add_plugin(m, &part->plugins[i]);
+    for (unsigned i = 0; i < part->unknown_count; i++)
+        unknown_add(m, &part->unknown[i]);
 }
 
 /* --- sorting --- */
@@ -237,14 +282,6 @@ static void finish_versions(struct maven_metadata *m)
         if (!kept || strcmp(m->versions[kept - 1], list[i].text) != 0)
             m->versions[kept++] = list[i].text;
     m->version_count = kept;
-}
-
-static bool is_there(const struct maven_metadata *m, const char *version)
-{
-    for (unsigned i = 0; version && i < m->version_count; i++)
-        if (strcmp(m->versions[i], version) == 0)
-            return true;
-    return false;
 }
 
 /* Keeps `latest` and `release` if these versions exist, otherwise chooses the highest ones. */
@@ -381,6 +418,13 @@ static void put_plugins(const struct maven_metadata *m, struct buf *b)
     (void)buf_puts(b, "  </plugins>\n");
 }
 
+static void put_unknown(const struct maven_metadata *m, bool is_in_versioning, struct buf *b)
+{
+    for (const struct maven_unknown *u = m->unknown; u && u < m->unknown + m->unknown_count; u++)
+        if (u->is_in_versioning == is_in_versioning && (!u->names_version || is_there(m, u->text)))
+            put(b, is_in_versioning ? 4 : 2, u->name, u->text);
+}
+
 void maven_metadata_render(const struct maven_metadata *m, struct buf *b)
 {
     (void)buf_puts(b, "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<metadata modelVersion=\"1.1.0\">\n");
@@ -392,9 +436,11 @@ void maven_metadata_render(const struct maven_metadata *m, struct buf *b)
         if (m->version_count)
             put_versions(m, b);
         put_snapshots(m, b);
+        put_unknown(m, true, b);
         (void)buf_puts(b, "  </versioning>\n");
     }
     if (m->plugin_count)
         put_plugins(m, b);
+    put_unknown(m, false, b);
     (void)buf_puts(b, "</metadata>\n");
 }

@@ -13,6 +13,11 @@ struct maven_snapshot { /* the newest file with a classifier and extension */
 struct maven_plugin {
     const char *name, *prefix, *artifact_id;
 };
+struct maven_unknown { /* an element with only text that the model 1.1.0 does not have */
+    const char *name, *text;
+    bool is_in_versioning;
+    bool names_version; /* It is left out if that version is. */
+};
 struct parcel;
 void maven_plugin_parcel(struct parcel *p, struct maven_plugin *plugin);
 
@@ -30,6 +35,9 @@ struct maven_metadata { /* strings live as long as the arena */
     unsigned snapshot_count;
     struct maven_plugin *plugins;
     unsigned plugin_count;
+    bool keeps_unknown; /* Set it before reading an upstream's document. */
+    struct maven_unknown *unknown;
+    unsigned unknown_count;
 };
 
 void maven_metadata_init(struct maven_metadata *m, struct arena *a);

@@ -11,6 +11,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/undated.h"
+#include "src/formats/common/fields.h"
 #include "src/formats/nuget/nuget.h"
 
 /* --- where upstream's indexes are --- */
@@ -334,12 +335,21 @@ static enum err versions_render(const struct document_request *q, const struct r
     return document_json(json_pack("{s:o}", "versions", versions), ret, answer);
 }
 
+static void fields_read(struct unknown_fields *u, const struct document_source *s)
+{
+    static const char *const known[] = { "@id",   "@type", "@context", "commitId", "commitTimeStamp",
+                                         "count", "items", NULL };
+
+    json_fields_read(u, s, known);
+}
+
 const struct document_kind nuget_registration = {
     PACKAGE_INDEX("nuget-registration", MIB(32)),
     .parts = registration_parts,
     .content = &nuget_registration,
     .parse = registration_parse,
     .render = registration_render,
+    .read_fields = fields_read,
     PACKAGE_DATES(package_locate),
 };
 const struct document_kind nuget_leaf = {

@@ -6,6 +6,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/packages/unknown.h"
 #include "src/formats/pakx/pakx.h"
 
 enum { WORD_LIMIT = 64 };
@@ -108,6 +109,8 @@ enum err pakx_inspect(struct upload *u, int fd, struct why *why)
 static void version_parse(struct releases *ret, const struct document_request *q, const char *entry,
                           const json_t *one)
 {
+    static const char *const known[] = { "id",          "version",      "sha256",     "sizeBytes",
+                                         "publishedAt", "deprecatedAt", "tarballUrl", NULL };
     struct arena *a = ret->arena;
     const char *version = json_string_value(json_object_get(one, "version"));
     const char *sum = json_string_value(json_object_get(one, "sha256"));
@@ -120,7 +123,8 @@ static void version_parse(struct releases *ret, const struct document_request *q
         return;
     struct release r = { .version = arena_strdup(a, version),
                          .released_ms = time ? rfc3339_ms(time) : 0,
-                         .entry = entry };
+                         .entry = entry,
+                         .shared = unknown_of_entry(a, one, known) };
     file.digests.kinds = DIGEST_SHA256;
     file.path = pakx_file(a, q->package, r.version);
     release_add_file(&r, a, &file);
@@ -151,9 +155,12 @@ static json_t *version_json(const char *package, const struct release *r)
     char sum[65], time[32];
 
     hex_encode(r->files[0].digests.sha256, 32, sum);
-    return json_pack("{s:s++, s:s, s:s, s:I, s:s?, s:s?}", "id", package, "@", r->version, "version",
-                     r->version, "sha256", sum, "sizeBytes", (json_int_t)r->files[0].size, "publishedAt",
-                     r->released_ms ? clock_rfc3339(r->released_ms, time) : NULL, "deprecatedAt", r->reason);
+    json_t *version =
+        json_pack("{s:s++, s:s, s:s, s:I, s:s?, s:s?}", "id", package, "@", r->version, "version", r->version,
+                  "sha256", sum, "sizeBytes", (json_int_t)r->files[0].size, "publishedAt",
+                  r->released_ms ? clock_rfc3339(r->released_ms, time) : NULL, "deprecatedAt", r->reason);
+    json_object_update_missing(version, r->shared);
+    return version;
 }
 
 static json_t *package_json(struct arena *a, const char *package, const struct releases *all, bool deprecated)

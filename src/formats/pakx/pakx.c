@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/pakx/pakx.c: the registry API of pakx below /REPOSITORY/api/v1.
  * Not here: uploads, proxies, groups, cooldown. src/packages does them for every format. */
+#include "src/formats/common/fields.h"
 #include "src/formats/pakx/pakx.h"
 
 #include <ctype.h>
@@ -402,11 +403,17 @@ static void deprecate(struct http_request *req, const struct repo *repo, const c
 static enum err bundle_locate(const struct document_source *index, const struct file_want *want,
                               struct arena *a, struct file_facts *ret, struct why *why);
 
+static void fields_read(struct unknown_fields *u, const struct document_source *s)
+{
+    static const char *const known[] = { "id",        "kind",     "description", "sponsors",
+                                         "createdAt", "versions", NULL };
+
+    json_fields_read(u, s, known);
+}
+
 static const struct document_kind bundle_index = {
-    PACKAGE_INDEX("pakx-index", MIB(32)),
-    .parse = pakx_parse,
-    .render = pakx_render,
-    PACKAGE_DATES(bundle_locate),
+    PACKAGE_INDEX("pakx-index", MIB(32)), .parse = pakx_parse,          .render = pakx_render,
+    .read_fields = fields_read,           PACKAGE_DATES(bundle_locate),
 };
 
 static struct document index_document(struct arena *a, const char *package)

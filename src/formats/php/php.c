@@ -2,6 +2,7 @@
 /* src/formats/php/php.c: PHP packages by Composer's repository protocol ("Repositories" in its
  * documentation). Composer has no protocol for uploads: an archive with a composer.json is PUT anywhere.
  * Not here: proxies, groups, cooldown. src/packages does them for every format. */
+#include "src/formats/common/fields.h"
 #include "src/formats/php/php.h"
 
 #include <string.h>
@@ -23,9 +24,37 @@ static void php_error(struct http_request *req, struct reply_error *e)
 
 /* --- metadata --- */
 
+/* Small repositories have their packages in the root, whose fields say nothing about one package. */
+static void fields_read(struct unknown_fields *u, const struct document_source *s)
+{
+    static const char *const known[] = { "packages",
+                                         "minified",
+                                         "security-advisories",
+                                         "filter",
+                                         "includes",
+                                         "provider-includes",
+                                         "providers",
+                                         "providers-url",
+                                         "providers-lazy-url",
+                                         "providers-api",
+                                         "metadata-url",
+                                         "metadata-changes-url",
+                                         "mirrors",
+                                         "notify",
+                                         "notify-batch",
+                                         "search",
+                                         "list",
+                                         "available-packages",
+                                         "available-package-patterns",
+                                         NULL };
+
+    json_fields_read(u, s, known);
+}
+
 #define METADATA                                                                                             \
     .name = "php-metadata", .limit = MIB(64), .hosted = package_hosted, .compose = php_metadata_compose,     \
-    .dated = true, .parts = php_parts, .content = &metadata, .parse = php_parse, .render = php_render
+    .dated = true, .parts = php_parts, .content = &metadata, .parse = php_parse, .render = php_render,       \
+    .read_fields = fields_read
 static const struct document_kind metadata = {
     METADATA,
     PACKAGE_DATES(package_locate),

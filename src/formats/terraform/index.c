@@ -18,6 +18,7 @@
 #include "pantera/base/text.h"
 #include "pantera/packages/undated.h"
 #include "pantera/sign.h"
+#include "src/formats/common/fields.h"
 #include "src/formats/common/semver.h"
 #include "src/formats/terraform/terraform.h"
 
@@ -68,6 +69,7 @@ static json_t *protocols_of(const json_t *object)
 static enum err list_read(const struct document_source *s, const char *package, const char *variant,
                           struct releases *ret, struct why *why)
 {
+    static const char *const known[] = { "version", "published_at", "protocols", "platforms", NULL };
     struct arena *a = ret->arena;
     const json_t *root = json_in(a, json_read_foreign(s->data, s->size, 0, NULL));
     const json_t *module = json_array_get(json_object_get(root, "modules"), 0);
@@ -81,7 +83,8 @@ static enum err list_read(const struct document_source *s, const char *package, 
     json_array_foreach (list, i, version) {
         struct release r = { .version = json_get_text(version, "version"),
                              .released_ms = rfc3339_ms(json_get_text(version, "published_at")),
-                             .entry = "{}" };
+                             .entry = "{}",
+                             .shared = unknown_of_entry(a, version, known) };
         if (terraform_is_module(package))
             r.version = terraform_module_version(a, r.version);
         if (!semver_valid(r.version) || !is_wanted(variant, r.version))
@@ -277,6 +280,7 @@ static enum err versions_render(const struct document_request *q, const struct r
             if (r->released_ms)
                 json_object_set_new(version, "published_at",
                                     json_string(clock_rfc3339(r->released_ms, time)));
+            json_object_update_missing(version, r->shared);
             json_object_set(known, r->version, version);
             json_array_append_new(list, version);
         }
@@ -377,10 +381,21 @@ static enum err sums_render(const struct document_request *q, const struct relea
                      : buf_puts(ret, sums.text);
 }
 
+static void fields_read(struct unknown_fields *u, const struct document_source *s)
+{
+    static const char *const known[] = { "versions", "modules", NULL };
+
+    json_fields_read(u, s, known);
+}
+
 #define INDEX(name)                                                                                          \
     PACKAGE_INDEX("terraform-" name, MIB(32)), .undated = list_undated, .locate_undated = undated_locate
-const struct document_kind terraform_versions = { INDEX("versions"), .parse = list_parse,
-                                                  .render = versions_render };
+const struct document_kind terraform_versions = {
+    INDEX("versions"),
+    .parse = list_parse,
+    .render = versions_render,
+    .read_fields = fields_read,
+};
 const struct document_kind terraform_mirror_versions = { INDEX("mirror"), .parse = list_parse,
                                                          .render = mirror_render };
 const struct document_kind terraform_archives = { INDEX("archives"), .parts = list_parts, .parse = list_parse,

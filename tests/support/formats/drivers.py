@@ -98,10 +98,10 @@ class Format:
         """The path of the version's file in its repository, as the management API has it."""
         raise NotImplementedError
 
-    def vendor_files(self, package, version, data, bad_entry=False):
+    def vendor_files(self, package, version, data, bad_entry=False, edit=bytes):
         """For formats whose clients ask for files by the names in the index: a repository that another tool
         has made, as {path: bytes}. The first path is the package's file, whose name does not tell what it is.
-        `bad_entry`: the index also has an entry that makes no sense."""
+        `bad_entry`: the index also has an entry that makes no sense. `edit` changes each index."""
         return None
 
     def upstream(self, repo):
@@ -563,16 +563,16 @@ class Deb(Format):
         signed = client.repo("GET", f"/{repo}/dists/stable/InRelease")
         return client.repo("GET", f"/{repo}/dists/stable/Release") if signed.status == 404 else signed
 
-    def vendor_files(self, package, version, data, bad_entry=False):
+    def vendor_files(self, package, version, data, bad_entry=False, edit=bytes):
         path = "pool/Vendor-Build_9_linux_x64.deb"
         text = "Package: bad\nVersion:\nSize: many\nSHA256: xyz\n\n" if bad_entry else ""
         text += (f"Package: {package}\nVersion: {version}\nArchitecture: all\nFilename: {path}\n"
                  f"Size: {len(data)}\nSHA256: {sha256(data)}\n")
-        index = gzip.compress(text.encode(), mtime=0)
+        index = gzip.compress(edit(text.encode()), mtime=0)
         release = ("Suite: stable\nCodename: stable\nComponents: main\nArchitectures: amd64\nSHA256:\n"
                    f" {sha256(index)} {len(index)} main/binary-amd64/Packages.gz\n")
         return {path: data, "dists/stable/main/binary-amd64/Packages.gz": index,
-                "dists/stable/Release": release.encode()}
+                "dists/stable/Release": edit(release.encode())}
 
     def file(self, package, version):
         return f"{package}/{version}/{package}_{version}_all.deb"
@@ -601,7 +601,7 @@ class Rpm(Format):
     def index(self, client, repo, package):
         return client.repo("GET", f"/{repo}/repodata/repomd.xml")
 
-    def vendor_files(self, package, version, data, bad_entry=False):
+    def vendor_files(self, package, version, data, bad_entry=False, edit=bytes):
         path = "Vendor-Build_9_Linux-64bit.rpm"
         bad = '<package type="rpm"><name>bad</name><version/><size package="many"/></package>' * bad_entry
         primary = ('<?xml version="1.0"?><metadata xmlns="http://linux.duke.edu/metadata/common" '
@@ -609,6 +609,7 @@ class Rpm(Format):
                    f'<arch>noarch</arch><version epoch="0" ver="{version}" rel="1"/>'
                    f'<checksum type="sha256" pkgid="YES">{sha256(data)}</checksum>'
                    f'<size package="{len(data)}"/><location href="{path}"/></package></metadata>').encode()
+        primary = edit(primary)
         packed = gzip.compress(primary, mtime=0)
         index = f"repodata/{sha256(packed)}-primary.xml.gz"
         root = ('<?xml version="1.0"?><repomd xmlns="http://linux.duke.edu/metadata/repo">'
@@ -649,14 +650,14 @@ class Conda(Format):
     def index(self, client, repo, package):
         return client.repo("GET", f"/{repo}/noarch/repodata.json")
 
-    def vendor_files(self, package, version, data, bad_entry=False):
+    def vendor_files(self, package, version, data, bad_entry=False, edit=bytes):
         name = "vendor-9-x64.tar.bz2"
         records = {"bad-1-0.tar.bz2": {"name": 7, "version": [], "sha256": "xyz"}} if bad_entry else {}
         records[name] = {"name": package, "version": version, "build": "0", "build_number": 0, "depends": [],
                          "size": len(data), "sha256": sha256(data)}
         index = {"info": {"subdir": "noarch"}, "packages": records, "packages.conda": {},
                  "repodata_version": 1}
-        return {f"noarch/{name}": data, "noarch/repodata.json": json.dumps(index).encode()}
+        return {f"noarch/{name}": data, "noarch/repodata.json": edit(json.dumps(index).encode())}
 
     def file(self, package, version):
         return f"{package}/{version}/noarch/{package}-{version}-0.tar.bz2"

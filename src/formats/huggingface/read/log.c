@@ -6,6 +6,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/packages/unknown.h"
 #include "src/formats/huggingface/history.h"
 #include "src/formats/huggingface/read/read.h"
 
@@ -14,6 +15,7 @@
 enum { PAGE_COMMITS = 1000 }; /* The hub's default is 50. */
 
 struct commit_log {
+    struct arena *arena;
     const struct policy_view *policy;
     const char *refused; /* This commit is left out whatever the policy says; or NULL. */
     json_t *commits;
@@ -43,11 +45,16 @@ static void log_add(struct commit_log *log, const char *id, int64_t time_ms, con
                                     "message", json_get_text(texts, "message"), "authors", authors));
 }
 
-static void upstream_commit_add(const json_t *item, void *log)
+static void upstream_commit_add(const json_t *item, void *arg)
 {
+    static const char *const known[] = { "id", "date", "title", "message", "authors", NULL };
+    struct commit_log *log = arg;
+    size_t position = json_array_size(log->commits);
     const char *author = json_get_text(json_array_get(json_object_get(item, "authors"), 0), "user");
 
     log_add(log, json_get_text(item, "id"), rfc3339_ms(json_string_at(item, "date")), author, item);
+    json_object_update_missing(json_array_get(log->commits, position),
+                               unknown_of_entry(log->arena, item, known));
 }
 
 static enum err log_read(struct commit_log *log, const struct document_request *q,
@@ -55,6 +62,7 @@ static enum err log_read(struct commit_log *log, const struct document_request *
 {
     struct history h;
 
+    log->arena = q->arena;
     log->policy = s->policy;
     log->commits = json_in(q->arena, json_array());
     if (s->proxied)
@@ -136,7 +144,8 @@ DOCUMENT_NAMED(all_commits_kind);
 static unsigned all_commits_name(const struct document_source *s, const struct document *d, struct arena *a,
                                  struct document *ret, unsigned room)
 {
-    struct commit_log log = { .policy = s->policy,
+    struct commit_log log = { .arena = a,
+                              .policy = s->policy,
                               .refused = path_file_name(d->path),
                               .commits = json_in(a, json_array()) };
     struct why why;

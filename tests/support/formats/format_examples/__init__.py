@@ -8,6 +8,7 @@ import tarfile
 from dataclasses import dataclass
 
 from format_examples.cost import Inputs
+from format_examples.unknown import Unknown
 
 NODE_RANGES = ("^1.2.0", "1.x", "1.2.0 - 1.9", ">=1.2.0,<2.0.0", "~1.2 || ~1.3")
 HOME = "https://lib.example/home"
@@ -51,6 +52,7 @@ class Sample:
 class Examples:
     spelling: Spelling
     cost: Inputs
+    unknown: Unknown
     sample: Sample | None = None  # None: the format has no manifest with dependencies
     foreign_names: str = ""  # file names and other tools' notations, which a block refuses; between blanks
     owned_name: str = "{}-lib"  # the name of a package of the owner {}

@@ -4,6 +4,7 @@
 from cargo_kit import crate, frames
 from format_examples import HOME, Examples, Sample, Spelling
 from format_examples.cost import MIB, SUM, Inputs, each, empty_objects, plain
+from format_examples.unknown import Unknown, beside
 
 CARGO = (
     '[package]\nname = "lib"\nversion = "1.0.0"\ndescription = "Pads texts"\n'
@@ -43,4 +44,5 @@ EXAMPLES = Examples(
     url_excess="/config.json",
     url_omission="/index",
     artifactory_api="cargo",
+    unknown=Unknown(beside("cksum")),
 )

@@ -3,6 +3,7 @@
 
 from format_examples import HOME, Examples, Sample, Spelling
 from format_examples.cost import DATE, MIB, Inputs, each, empty_objects, plain
+from format_examples.unknown import Unknown, beside, first_beside
 
 RECIPE = f"""class Lib(ConanFile):
     description = "Pads texts"
@@ -43,4 +44,5 @@ EXAMPLES = Examples(
     team_pattern="*/*@team/*",
     listings=("v2/conans/search?q=*",),
     artifactory_api="conan",
+    unknown=Unknown(beside("time"), first_beside("revisions")),
 )

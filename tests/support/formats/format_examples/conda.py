@@ -6,6 +6,7 @@ import json
 from condas import package as conda_package
 from format_examples import HOME, Examples, Sample, Spelling, packed
 from format_examples.cost import MIB, Inputs, plain
+from format_examples.unknown import Unknown, beside, first_beside
 
 CONDA = {
     "info/index.json": json.dumps(
@@ -41,4 +42,5 @@ EXAMPLES = Examples(
     listings=("noarch/repodata.json",),
     url_excess="/noarch",
     artifactory_api="conda",
+    unknown=Unknown(beside("build_number"), first_beside("packages"), may_name_versions=True),
 )

@@ -7,6 +7,7 @@ import hashlib
 from deb_kit import small_deb
 from format_examples import HOME, Examples, Sample, Spelling
 from format_examples.cost import MIB, SIGNED, Inputs, each
+from format_examples.unknown import Unknown, line_before
 
 
 def deb_index(packed):
@@ -46,4 +47,5 @@ EXAMPLES = Examples(
     foreign_names="hello_2.10-3_amd64.deb hello_2.10-3 hello/stable pool/main/h/hello",
     team_pattern="Team-*",
     url_excess="/dists/stable/Release",
+    unknown=Unknown(line_before("Filename"), line_before("Codename"), may_name_versions=True),
 )

@@ -3,6 +3,7 @@
 
 from format_examples import Examples, Spelling
 from format_examples.cost import MIB, Inputs, empty_objects, plain, text
+from format_examples.unknown import Unknown, first_beside
 from oci import OCI_MANIFEST
 
 
@@ -32,4 +33,5 @@ EXAMPLES = Examples(
     team_pattern="Team/*",
     listings=("/v2/_catalog",),
     url_excess="/v2/",
+    unknown=Unknown(first_beside("layers")),
 )

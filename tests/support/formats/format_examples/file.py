@@ -3,6 +3,7 @@
 
 from format_examples import Examples, Spelling
 from format_examples.cost import MIB, Inputs, plain
+from format_examples.unknown import Unknown
 
 EXAMPLES = Examples(
     spelling=Spelling("a/with space", "", "3.0", "/a/with space/with space-3.0.bin"),
@@ -16,4 +17,5 @@ EXAMPLES = Examples(
     owned_name="top/{}",
     team_pattern="top/team/**",
     listings=("top/",),
+    unknown=Unknown(),  # It has no index.
 )

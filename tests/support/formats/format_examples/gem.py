@@ -3,6 +3,7 @@
 
 from format_examples import HOME, Examples, Sample, Spelling
 from format_examples.cost import MIB, SUM, Inputs, each, plain
+from format_examples.unknown import FIELD, Unknown
 from gem_kit import gem
 
 GEM = f"""name: lib
@@ -21,6 +22,10 @@ def gem_upload(version, **more):
     return "POST", "/r/api/v1/gems", gem("lib", version, **more), {}
 
 
+def with_requirement(body, value):
+    return body.replace(b"|checksum:", f"|{FIELD}:{value},checksum:".encode())
+
+
 EXAMPLES = Examples(
     spelling=Spelling(
         "Lib_2.x", " Lib_2.x", "3.0.0.rc.1", "Lib_2.x (= 3.0.0.rc1)", ("~> 1.2", ">= 1.2, != 2, < 3")
@@ -36,4 +41,5 @@ EXAMPLES = Examples(
     foreign_names="rack-2.gem rack-2.2.3 gems/rack",
     listings=("versions", "names", "specs.4.8.gz", "api/v1/search.json?query=lib"),
     artifactory_api="gems",
+    unknown=Unknown(with_requirement),
 )

@@ -3,6 +3,7 @@
 
 from format_examples import Examples, Sample, Spelling
 from format_examples.cost import MIB, Inputs, many_files, plain
+from format_examples.unknown import Unknown, beside
 from go_kit import module_zip
 
 GO = "module example.com/lib\nrequire example.com/dep v1.1.0\n"
@@ -39,4 +40,5 @@ EXAMPLES = Examples(
     team_pattern="example.com/team/L*",
     listings=("example.com/",),
     artifactory_api="go",
+    unknown=Unknown(beside("Time"), path="example.com/lib/@v/v1.0.0.info"),
 )

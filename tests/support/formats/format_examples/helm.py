@@ -3,6 +3,7 @@
 
 from format_examples import HOME, NODE_RANGES, Examples, Sample, Spelling
 from format_examples.cost import MIB, Inputs, each, empty_objects, plain
+from format_examples.unknown import Unknown
 from helm_kit import chart
 
 CHART = f"description: Pads texts\nhome: {HOME}\ndependencies:\n- name: dep\n  version: '2.1'\n"
@@ -26,4 +27,5 @@ EXAMPLES = Examples(
     listings=("index.yaml", "api/charts", "charts/"),
     url_excess="/index.yaml",
     artifactory_api="helm",
+    unknown=Unknown(),  # Helm rejects a YAML index that has an unknown field.
 )

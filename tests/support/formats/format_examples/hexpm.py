@@ -5,7 +5,9 @@ import gzip
 
 from format_examples import HOME, Examples, Sample, Spelling
 from format_examples.cost import MIB, Inputs, each
+from format_examples.unknown import Unknown
 from hexpm_kit import package as hex_package
+from hexpm_kit import registry
 
 # The terms follow the value of "requirements", which the driver's package ends with "}.".
 HEX = (
@@ -33,6 +35,18 @@ def hexpm_releases(n, more=b""):
     return b"".join(protobuf(1, protobuf(1, b"1.0.%d" % i) + protobuf(5, bytes(32)) + more) for i in range(n))
 
 
+def with_release_field(body, value):
+    """A proxy does not check the upstream's signature unless it has its key."""
+    def field(number, data):
+        size = bytes([len(data) & 127 | 128, len(data) >> 7])
+        return bytes([number << 3 | 2]) + size + data
+
+    if not body.startswith(b"\x1f\x8b"):
+        return body
+    releases = b"".join(field(1, release + field(15, value.encode())) for release in registry(body)[1])
+    return gzip.compress(field(1, releases) + field(2, b"unsigned"))
+
+
 EXAMPLES = Examples(
     spelling=Spelling(
         "lib_2x", "Lib_2x", "3.0.0-rc.1", "Lib_2x == 3.0.0-rc.1+b7", ("~> 1.2", ">= 1.2.0 and < 2.0.0")
@@ -52,4 +66,5 @@ EXAMPLES = Examples(
     team_pattern="Team_*",
     listings=("api/packages?search=lib",),
     artifactory_api="hex",
+    unknown=Unknown(with_release_field),
 )

@@ -4,6 +4,7 @@
 from drivers import Huggingface
 from format_examples import Examples, Sample, Spelling
 from format_examples.cost import SUM, Inputs, empty_objects, text
+from format_examples.unknown import Unknown, beside
 from huggingface_kit import commit_body
 
 CARD = b"---\nlicense: MIT\nbase_model: [Acme/Dep]\n---\n# Lib\n"
@@ -41,4 +42,5 @@ EXAMPLES = Examples(
     owned_name="{}/Lib",
     team_pattern="Team/*",
     artifactory_api="huggingfaceml",
+    unknown=Unknown(beside("authors")),
 )

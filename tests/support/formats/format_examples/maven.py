@@ -3,6 +3,7 @@
 
 from format_examples import HOME, Examples, Sample, Spelling
 from format_examples.cost import MIB, Inputs, each
+from format_examples.unknown import Unknown, element_before
 
 POM = f"""<project><groupId>org.example</groupId><artifactId>lib</artifactId><version>1.0.0</version>
 <description>Pads
@@ -55,4 +56,5 @@ EXAMPLES = Examples(
     owned_name="com.{}:lib",
     team_pattern="com/team/**",
     listings=("com/",),
+    unknown=Unknown(at_top=element_before("</versioning>")),
 )

@@ -3,6 +3,7 @@
 
 from format_examples import MANIFEST, NODE_RANGES, Examples, Sample, Spelling
 from format_examples.cost import MIB, Inputs, empty_objects, plain, text
+from format_examples.unknown import Unknown, beside, first_beside
 from npm_kit import document, tgz
 
 
@@ -26,4 +27,5 @@ EXAMPLES = Examples(
     team_pattern="@team/*",
     listings=("-/v1/search?text=lib",),
     artifactory_api="npm",
+    unknown=Unknown(beside("dist"), first_beside("versions"), may_name_versions=True),
 )

@@ -3,6 +3,7 @@
 
 from format_examples import HOME, Examples, Sample, Spelling
 from format_examples.cost import MIB, Inputs, each, empty_objects, text
+from format_examples.unknown import Unknown, beside, first_beside
 from nuget_kit import nupkg
 from pypi_kit import form
 
@@ -47,4 +48,5 @@ EXAMPLES = Examples(
     listings=("query?q=lib",),
     url_excess="/index.json",
     artifactory_api="nuget",
+    unknown=Unknown(beside("listed"), first_beside("items")),
 )

@@ -3,6 +3,7 @@
 
 from format_examples import NODE_RANGES, Examples, Sample, Spelling
 from format_examples.cost import SUM, Inputs, bomb, empty_objects, many_files, text
+from format_examples.unknown import Unknown, beside, first_beside
 from pakx_kit import SKILL, bundle
 
 SKILL_MD = (
@@ -35,4 +36,5 @@ EXAMPLES = Examples(
     team_pattern="team/*",
     listings=("api/v1/packages?q=lib",),
     url_excess="/api/v1",
+    unknown=Unknown(beside("sha256"), first_beside("versions")),
 )

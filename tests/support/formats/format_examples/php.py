@@ -3,6 +3,7 @@
 
 from format_examples import MANIFEST, Examples, Sample, Spelling
 from format_examples.cost import MIB, Inputs, empty_objects, text
+from format_examples.unknown import Unknown, beside, first_beside
 from php_kit import package as composer_package
 
 
@@ -42,4 +43,5 @@ EXAMPLES = Examples(
     listings=("search.json?q=lib", "list.json"),
     url_excess="/packages.json",
     artifactory_api="composer",
+    unknown=Unknown(beside("dist"), first_beside("minified")),
 )

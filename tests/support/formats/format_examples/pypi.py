@@ -7,6 +7,7 @@ import hashlib
 from condas import tar
 from format_examples import HOME, Examples, Sample, Spelling, packed
 from format_examples.cost import MIB, Inputs, each, empty_objects, plain
+from format_examples.unknown import Unknown, beside, first_beside
 from pypi_kit import form
 
 PKG_INFO = (
@@ -57,4 +58,5 @@ EXAMPLES = Examples(
     listings=("simple/",),
     url_omission="/simple",
     artifactory_api="pypi",
+    unknown=Unknown(beside("filename"), first_beside("files"), may_name_versions=True),
 )

@@ -6,6 +6,7 @@ import hashlib
 
 from format_examples import HOME, Examples, Sample, Spelling
 from format_examples.cost import SIGNED, Inputs, each
+from format_examples.unknown import Unknown, element_before
 from rpms import small_rpm
 
 RPM = {"t1014": b"MIT", "t1020": HOME.encode(), "t1048": [12, 8]}
@@ -47,4 +48,5 @@ EXAMPLES = Examples(
     sample=Sample("lib", small_rpm("lib", "1.0.0", "Pads texts", **RPM), {"dep": ">= 2.1"}),
     foreign_names="curl-7.76.1-26.el9.x86_64.rpm curl-7.76.1-26.el9 curl.x86_64 curl/7.76.1",
     url_excess="/repodata/repomd.xml",
+    unknown=Unknown(element_before("<location")),
 )

@@ -3,6 +3,7 @@
 
 from format_examples import Examples, Sample, Spelling, packed
 from format_examples.cost import Inputs, bomb, empty_objects, many_files, text
+from format_examples.unknown import Unknown, beside, first_beside
 from pakx_kit import bundle
 
 MODULE = {
@@ -52,4 +53,5 @@ EXAMPLES = Examples(
     team_pattern="modules/Team/**",
     url_excess="/.well-known/terraform.json",
     artifactory_api="terraform",
+    unknown=Unknown(beside("platforms"), first_beside("versions")),
 )
