@@ -7,6 +7,7 @@
 #include "api/internal.h"
 #include "api/policy/exception_targets.h"
 #include "pantera/blob.h"
+#include "pantera/meta/artifacts/build_cache.h"
 #include "pantera/meta/policy/advisory_rule.h"
 #include "pantera/auth/patterns.h"
 #include "pantera/base/json.h"
@@ -266,7 +267,8 @@ void advise_repository_deletion(struct http_request *req, const char *name)
     const json_t *config = json_in(&req->arena, json_loads(row.config, 0, NULL));
     const char *period = json_string_value(json_get_nested(config, "repo.keep_deleted"));
     const char *files = usage.files == 1 ? "file" : "files";
-    if (!type_is_proxy(row.type) && meta_reader_schema(reader) >= V0_8 && keeping_period_ms(period) > 0)
+    bool is_cache = type_is_proxy(row.type) || repository_is_build_cache(reader, row.id);
+    if (!is_cache && meta_reader_schema(reader) >= V0_8 && keeping_period_ms(period) > 0)
         reply_warn(req, "this deletes %lld %s (%lld bytes); the deletion can be undone for %s",
                    (long long)usage.files, files, (long long)usage.bytes,
                    period ? period : KEEP_DELETED_DEFAULT);

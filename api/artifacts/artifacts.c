@@ -13,6 +13,7 @@
 #include "api/repositories/repositories.h"
 #include "pantera/meta/artifacts/import_label.h"
 #include "pantera/meta/repositories/settings.h"
+#include "pantera/meta/repositories/settings.h"
 #include "pantera/meta/search/property.h"
 #include "pantera/meta/artifacts/import.h"
 #include "pantera/base/clock.h"
@@ -205,6 +206,7 @@ static json_t *tree_item(struct http_request *req, const struct repo *repo, cons
 }
 
 struct file_count {
+    bool is_build_cache;
     const struct reach *reach;
     int read, files;
 };
@@ -215,7 +217,7 @@ static bool on_counted_file(const struct artifact_label *file, void *arg)
 
     if (++count->read > COUNTED_MAX)
         return false;
-    count->files += !file->hidden && reach_has_file(count->reach, file);
+    count->files += (!file->hidden || count->is_build_cache) && reach_has_file(count->reach, file);
     return true;
 }
 
@@ -224,7 +226,7 @@ static void file_count_add(struct http_request *req, const struct repo *repo, co
                            json_t *body)
 {
     const char *wanted = query_get(&req->arena, req->query, "count");
-    struct file_count count = { .reach = req->reach };
+    struct file_count count = { .reach = req->reach, .is_build_cache = repo->settings->build_cache };
 
     if (!wanted || strcmp(wanted, "true") != 0 || repository_kind(repo) == REPO_GROUP)
         return;
@@ -257,7 +259,7 @@ void artifacts_tree(struct http_request *req)
     bool lists_parts = parts && strcmp(parts, "true") == 0 && *type_versions(repo->type); /* of images */
     items = json_array();
     for (unsigned i = 0; i < count; i++)
-        if (!entries[i].hidden || lists_parts)
+        if (!entries[i].hidden || lists_parts || repo->settings->build_cache)
             json_array_append_new(items, tree_item(req, repo, folder, &entries[i]));
     if (more) {
         const struct registry_entry *last = &entries[count - 1];
@@ -415,6 +417,8 @@ static bool is_hidden(struct http_request *req, const struct repo *repo, const c
 static enum err internal_check(struct http_request *req, const struct repo *repo, const char *path,
                                struct why *why)
 {
+    if (repo->settings->build_cache)
+        return OK;
     if (!is_hidden(req, repo, path) &&
         !format_path_is_part(worker_of(req)->registry, &req->arena, repo, path))
         return OK;

@@ -10,6 +10,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/build_cache.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/artifacts/package_usage.h"
 #include "pantera/meta/policy/file_name.h"
@@ -20,10 +21,12 @@
 enum { TOP_DEFAULT = 20, TOP_MAX = 1000 };
 enum { FOLDER_ROWS_MAX = 1000000 }; /* for one request; no table has the sizes of folders */
 
-/* The limit is 90%. A full cache is normal, because a proxy evicts files instead of rejecting requests. */
-static bool is_nearly_full(const char *type, int64_t bytes, int64_t quota)
+/* The limit is 90%. A full cache is normal, because it evicts files instead of rejecting requests. */
+static bool is_nearly_full(struct meta_reader *r, int64_t repo_id, const char *type, int64_t bytes,
+                           int64_t quota)
 {
-    return quota > 0 && !type_is_proxy(type) && bytes >= quota - quota / 10;
+    return quota > 0 && !type_is_proxy(type) && bytes >= quota - quota / 10 &&
+           !repository_is_build_cache(r, repo_id);
 }
 
 static bool stores_files(const struct search_repo *repo)
@@ -41,7 +44,8 @@ void space_figures_add(struct meta_reader *r, int64_t repo_id, const char *type,
     if (quota <= 0)
         return;
     json_object_set_new(item, "quota", json_integer(quota));
-    json_object_set_new(item, "nearly_full", json_boolean(is_nearly_full(type, usage.bytes, quota)));
+    json_object_set_new(item, "nearly_full",
+                        json_boolean(is_nearly_full(r, repo_id, type, usage.bytes, quota)));
 }
 
 /* --- the report, on the thread pool --- */
@@ -181,7 +185,7 @@ void space_metrics(struct buf *b, struct meta_reader *r, bool names)
         if (!stores_files(repo))
             continue;
         long long bytes = repository_usage_get(r, repo->id).bytes, quota = repository_quota(r, repo->id);
-        nearly_full += is_nearly_full(repo->type, bytes, quota);
+        nearly_full += is_nearly_full(r, repo->id, repo->type, bytes, quota);
         strbuf_printf(&sizes, "pantera_repository_size_bytes{repo=\"%s\"} %lld\n", repo->name, bytes);
         if (quota > 0)
             strbuf_printf(&quotas, "pantera_repository_quota_bytes{repo=\"%s\"} %lld\n", repo->name, quota);

@@ -110,7 +110,8 @@ void members_show(const struct principal *p, json_t *repo)
  * permission to read configurations. */
 void repositories_get(struct http_request *req)
 {
-    static const char *const shown[] = { "type", "description", "members", "upload_to", "keep_deleted" };
+    static const char *const shown[] = { "type",      "description",  "members",
+                                         "upload_to", "keep_deleted", "build_cache" };
     struct repository_row row;
     json_t *config, *repo, *brief;
     bool sees_addresses = may_read_object(req, "repository", req->params[0]);

@@ -31,6 +31,7 @@ GROUPS = {
     # Formats
     "deb": "deb",
     "docker": "engines images",
+    "file": "node",
     "gem": "ruby",
     "gradle": "gradle maven",
     "hexpm": "erlang",

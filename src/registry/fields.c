@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "pantera/base/json.h"
+#include "pantera/meta/artifacts/build_cache.h"
 #include "pantera/meta/policy/advisory_rule.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/repositories/settings.h"
@@ -54,6 +55,8 @@ enum err repository_check(const json_t *repo, struct why *why)
         e = write_policy_check(repo, why);
     if (!e && table.kind == IN_LOCAL)
         e = hosted_rule_check(&table, repo, why);
+    if (!e)
+        e = build_cache_check(repo, why);
     if (!e && table.kind == IN_PROXY)
         e = upstream_check(repo, why);
     return e;

@@ -10,6 +10,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/release.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/build_cache.h"
 #include "pantera/meta/artifacts/parked.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/format.h"
@@ -50,11 +51,13 @@ struct meta_reader *meta_frozen_open(const char *path)
 
 #define OBJECTS "SELECT key, store, size, sha256 FROM blob "
 /* Indexes are the hidden files, which have no document for search. A format without index documents may hide
- * the content that clients address by its digest, such as the layers of images; that content stays out. */
+ * the content that clients address by its digest, such as the layers of images; that content stays out,
+ * and so do the entries of build caches. */
+#define OF_BUILD_CACHE IS_BUILD_CACHE("r")
 #define OF_INDEXES                                                                                           \
     "WHERE EXISTS (SELECT 1 FROM artifact a JOIN repository r ON r.id = a.repo_id "                          \
-    "WHERE a.blob_id = blob.id AND a.doc IS NULL AND NOT (is_its_files(r.type) AND "                         \
-    "(a.path LIKE '%/' || hex(blob.sha256) OR a.path LIKE '%/' || hex(blob.sha512)))) "
+    "WHERE a.blob_id = blob.id AND a.doc IS NULL AND NOT " OF_BUILD_CACHE " AND NOT (is_its_files(r.type) "  \
+    "AND (a.path LIKE '%/' || hex(blob.sha256) OR a.path LIKE '%/' || hex(blob.sha512)))) "
 
 enum err meta_objects(struct meta_reader *frozen, bool only_indexes,
                       enum err (*each)(const struct object_row *row, void *arg, struct why *why), void *arg,

@@ -110,6 +110,8 @@ def generated(row, name, address):
         keys = {part: keys}
     if key in ("write_policy_except", "protect_immutable_tags"):
         keys["write_policy"] = "once"
+    if key == "build_cache":
+        keys["quota"] = 10**9
     if key.startswith("advisories.") and not row.owner and "IN_LOCAL" in row.name[1]:
         keys["third_party"] = True
     kind = re.search(r'\.formats = "(\w+)|$', row.text)[1] or "file"

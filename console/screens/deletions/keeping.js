@@ -32,7 +32,7 @@ async function isBeforeRecords(reader) {
 export async function keepingText(repo, reader, what = 'files') {
   const isDefault = !repo.keep_deleted;
   const period = repo.keep_deleted || DEFAULT_PERIOD;
-  if (kindOf(repo.type) !== 'hosted' || !/[1-9]/.test(period)) return t('keeping.none');
+  if (kindOf(repo.type) !== 'hosted' || repo.build_cache || !/[1-9]/.test(period)) return t('keeping.none');
   if ((isDefault || what === 'repository') && await isBeforeRecords(reader)) return t('keeping.none');
   return t(isDefault ? 'keeping.default' : 'keeping.set', {time: periodText(period)});
 }

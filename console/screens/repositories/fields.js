@@ -15,7 +15,7 @@ import {retentionWidget} from './retention.js';
 /** The first pattern that fits a field's name decides its section. */
 const SECTIONS = Object.entries({
   main: /^(description|remotes|offline|members|upload_to)$/,
-  storage: /^(storage|quota|content-length-max)$/,
+  storage: /^(storage|quota|build_cache|content-length-max)$/,
   cooldown: /^cooldown\./,
   advisories: /^(third_party$|advisories\.)/,
   pulls: /^pulls\./,

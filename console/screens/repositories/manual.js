@@ -10,6 +10,7 @@ import {kindOf} from '../../ui/formats.js';
 export const EXPLANATIONS = {
   'accept_files': 'docs/guide/upstreams.md#digest-mismatches',
   'advisories.refuse_unknown_contents': 'docs/guide/vulnerabilities.md#reject-vulnerable-promotions',
+  'build_cache': 'docs/guide/build-cache.md',
   'cache.keep_vanished': 'docs/reference/proxies.md#keeping-files-that-the-upstream-removes',
   'cache.metadata.ttl': 'docs/guide/repositories.md#proxies',
   'content-length-max': 'docs/guide/limits.md',

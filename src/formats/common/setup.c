@@ -154,6 +154,19 @@ const char *format_of_client(struct arena *a, const char *wanted)
     return NULL;
 }
 
+static json_t *client_fill(const struct setup *s, const struct setup_repo *r, const char *name,
+                           const json_t *client)
+{
+    json_t *aliases = json_object_get(client, "aliases");
+    json_t *publish = r->no_uploads ? json_pack("[{s:s, s:s}]", "type", "note", "text", r->no_uploads)
+                                    : steps_fill(s, json_object_get(client, "publish"));
+
+    return json_pack("{s:s, s:o, s:o, s:o, s:o}", "name", name, "aliases",
+                     aliases ? json_incref(aliases) : json_array(), "configure",
+                     steps_fill(s, json_object_get(client, "configure")), "install",
+                     steps_fill(s, json_object_get(client, "install")), "publish", publish);
+}
+
 enum err format_setup(struct arena *a, const struct pull_place *place, const struct setup_repo *r,
                       json_t **ret, struct why *why)
 {
@@ -168,17 +181,13 @@ enum err format_setup(struct arena *a, const struct pull_place *place, const str
     json_object_foreach (json_object_get(table, "client"), name, client) {
         if (!lists(client, "formats", r->repo->format))
             continue;
-        json_t *aliases = json_object_get(client, "aliases");
-        json_t *publish = r->no_uploads ? json_pack("[{s:s, s:s}]", "type", "note", "text", r->no_uploads)
-                                        : steps_fill(&s, json_object_get(client, "publish"));
         bool is_usual = strcmp(name, r->repo->format) == 0; /* The first client is the default. */
         json_array_insert_new(clients, is_usual ? 0 : json_array_size(clients),
-                              json_pack("{s:s, s:o, s:o, s:o, s:o}", "name", name, "aliases",
-                                        aliases ? json_incref(aliases) : json_array(), "configure",
-                                        steps_fill(&s, json_object_get(client, "configure")), "install",
-                                        steps_fill(&s, json_object_get(client, "install")), "publish",
-                                        publish));
+                              client_fill(&s, r, name, client));
     }
+    if (r->repo->settings->build_cache)
+        json_object_foreach (json_object_get(table, "cache"), name, client)
+            json_array_append_new(clients, client_fill(&s, r, name, client));
     *ret = clients;
     return OK;
 }

@@ -17,6 +17,7 @@
 #include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 #include "src/formats/file/site.h"
+#include "src/formats/file/webdav.h"
 
 enum { SIGNED_URL_SECONDS = 86400 };
 
@@ -102,12 +103,31 @@ static bool index_served(struct http_request *req, const struct repo *repo, cons
     return true;
 }
 
+/* Answers the requests with which build tools check that a server is a cache. A stored file comes first, but
+ * could be evicted. False: nothing was sent. */
+static bool cache_probe_answered(struct http_request *req, const struct repo *repo, const char *path)
+{
+    static const struct {
+        const char *path, *type, *body;
+    } probes[] = {
+        { "nix-cache-info", "text/x-nix-cache-info", "WantMassQuery: 1\n" },
+        { "v8/artifacts/status", "application/json", "{\"status\":\"enabled\"}" }, /* Turborepo */
+    };
+
+    for (size_t i = 0; repo->settings->build_cache && i < sizeof probes / sizeof *probes; i++)
+        if (strcmp(path, probes[i].path) == 0) {
+            http_reply(req, 200, probes[i].type, probes[i].body, strlen(probes[i].body));
+            return true;
+        }
+    return false;
+}
+
 static void file_get(struct http_request *req, const struct repo *repo, const char *path)
 {
     if (repository_kind(repo) != REPO_LOCAL)
         site_get(req, repo, path);
     else if (!registry_get(req, repo, path, reply_fail) && !index_served(req, repo, path) &&
-             !format_listing(req, repo, path))
+             !cache_probe_answered(req, repo, path) && !format_listing(req, repo, path))
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
 }
 
@@ -126,7 +146,8 @@ static void file_handle(struct http_request *req, const struct repo *repo, const
         { 0 },
     };
 
-    format_dispatch(req, repo, path, verbs, reply_fail);
+    if (!webdav_handle(req, repo, path))
+        format_dispatch(req, repo, path, verbs, reply_fail);
 }
 
 static const char *const file_aliases[] = { "storage", NULL };

@@ -123,7 +123,7 @@ static void file_commit(struct commit *commit, const struct step *s, const struc
                                         : named    ? s->file.name
                                                    : NULL,
                                 .version = item->version ? item->version : s->file.version,
-                                .hidden = s->file.hidden,
+                                .hidden = s->file.hidden && !from->settings->build_cache,
                                 .if_sha256 = s->target.sha256 };
 
     if (s->held)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Evicts the least recently used copies of proxies that exceed a quota. The leader runs a round with one pass
- * for each proxy above its own quota, and a last pass for all proxies together.
+/* Evicts the least recently used files of proxies and build caches that exceed a quota. The leader runs a
+ * round with one pass for each cache above its own quota, and a last pass for all proxies together.
  *
  *   PLAN ──a quota is exceeded──→ SCAN ──→ CHECK ──→ EVICT ──enough, or no candidate is left──→ PLAN
  *                                            ↑─────────┘ the next batch
@@ -9,7 +9,7 @@
  *   CHECK  waits on upstream, only for proxies with cache.keep_vanished
  *   EVICT  waits on cache.evict
  *
- * A scan reads all rows of its proxies. So a pass frees a tenth of the quota more than it must, which makes
+ * A scan reads all rows of its caches. So a pass frees a tenth of the quota more than it must, which makes
  * scans rare. A round has no stored state: a new leader plans its own. */
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
@@ -36,7 +36,7 @@ struct evictor {
     struct periodic_run *run;
     struct worker *worker;
     /* the round */
-    int64_t scope;   /* the id of the proxy of this pass, or ALL_PROXIES */
+    int64_t scope;   /* the id of the cache of this pass, or ALL_PROXIES */
     json_t *failing; /* ids of proxies whose upstream has not answered a check */
     /* the pass */
     struct arena arena;
@@ -45,8 +45,8 @@ struct evictor {
     struct why scan_why;
     const char *data_dir;
     const char *repo_ids;
-    struct cache_size *proxies;
-    unsigned proxy_count;
+    struct cache_size *caches;
+    unsigned cache_count;
     int64_t excess_bytes; /* still to be freed */
     struct cache_copy *candidates;
     unsigned count, next;
@@ -60,11 +60,11 @@ struct evictor {
 static void pass_plan(struct evictor *e);
 
 /* NULL: it has been deleted or renamed since the pass began. */
-static const struct repo *proxy_of(struct evictor *e, int64_t repo_id)
+static const struct repo *cache_of(struct evictor *e, int64_t repo_id)
 {
-    for (unsigned i = 0; i < e->proxy_count; i++)
-        if (e->proxies[i].repo_id == repo_id) {
-            const struct repo *repo = registry_repo(e->worker->registry, e->proxies[i].name);
+    for (unsigned i = 0; i < e->cache_count; i++)
+        if (e->caches[i].repo_id == repo_id) {
+            const struct repo *repo = registry_repo(e->worker->registry, e->caches[i].name);
             return repo && repo->id == repo_id ? repo : NULL;
         }
     return NULL;
@@ -84,7 +84,7 @@ static void batch_begin(struct periodic_run *run);
 
 static void item_done(struct evictor *e, const struct item *item)
 {
-    const struct repo *repo = proxy_of(e, item->copy->repo_id);
+    const struct repo *repo = cache_of(e, item->copy->repo_id);
 
     e->progressed = true;
     if (item->check.answer == PRESENCE_THERE) {
@@ -160,7 +160,7 @@ static void batch_check(struct evictor *e)
 {
     while (e->checked < e->item_count && e->checking < PRESENCE_CHECKS_AT_ONCE && periodic_may_work(e->run)) {
         struct item *item = &e->items[e->checked++];
-        const struct repo *repo = proxy_of(e, item->copy->repo_id);
+        const struct repo *repo = cache_of(e, item->copy->repo_id);
         if (repo && presence_ask(&item->check, e->worker, repo, item->copy, on_checked))
             e->checking++;
     }
@@ -174,7 +174,7 @@ static void pass_end(struct evictor *e)
     uint64_t now = clock_mono_ms();
 
     if (e->excess_bytes > 0 && !e->count && e->kept_count && (!warned_ms || now - warned_ms > HOUR_MS)) {
-        const struct repo *repo = proxy_of(e, e->scope);
+        const struct repo *repo = cache_of(e, e->scope);
         log_warn(
             "registry",
             "the quota of %s is exceeded, because cache.keep_vanished prevents the eviction of %lld files",
@@ -241,10 +241,10 @@ static void pass_scan(struct evictor *e, int64_t bytes, int64_t quota)
 {
     json_t *ids = json_array();
 
-    for (unsigned i = 0; i < e->proxy_count; i++) {
-        const struct cache_size *p = &e->proxies[i];
-        if ((e->scope == ALL_PROXIES || e->scope == p->repo_id) && !p->read_only &&
-            !is_failing(e, p->repo_id))
+    for (unsigned i = 0; i < e->cache_count; i++) {
+        const struct cache_size *p = &e->caches[i];
+        bool is_in_scope = e->scope == ALL_PROXIES ? p->is_proxy : e->scope == p->repo_id;
+        if (is_in_scope && !p->read_only && !is_failing(e, p->repo_id))
             json_array_append_new(ids, json_integer(p->repo_id));
     }
     e->repo_ids = json_text(&e->arena, ids);
@@ -263,10 +263,10 @@ static void pass_plan(struct evictor *e)
     int64_t total = 0, total_quota = (int64_t)e->worker->config->proxies_quota;
 
     arena_reset(&e->arena);
-    e->proxies = cache_sizes(e->worker->reader, &e->arena, &e->proxy_count);
-    for (unsigned i = 0; i < e->proxy_count; i++) {
-        const struct cache_size *p = &e->proxies[i];
-        total += p->bytes;
+    e->caches = cache_sizes(e->worker->reader, &e->arena, &e->cache_count);
+    for (unsigned i = 0; i < e->cache_count; i++) {
+        const struct cache_size *p = &e->caches[i];
+        total += p->is_proxy ? p->bytes : 0;
         if (p->repo_id >= e->scope && p->quota && p->bytes > p->quota) {
             e->scope = p->repo_id;
             pass_scan(e, p->bytes, p->quota);

@@ -7,6 +7,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/blob.h"
+#include "pantera/meta/artifacts/build_cache.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/tag_history.h"
 #include "pantera/meta/fleet/need.h"
@@ -203,13 +204,7 @@ static json_t *put_result(bool created, int64_t size, bool shared)
 
 static bool repository_exists(struct txn *t, int64_t id)
 {
-    struct sql *q = sql_txn(t, "SELECT 1 FROM repository WHERE id = ?");
-    bool found;
-
-    sql_bind(q, "i", id);
-    found = sql_row(q);
-    sql_end(q);
-    return found;
+    return sql_exists(t, "SELECT 1 FROM repository WHERE id = ?", id);
 }
 
 /* Checks repository, key and conditions. *ret_done: a retry of an operation that succeeded. */
@@ -281,8 +276,9 @@ static enum err path_set(struct txn *t, struct put *p, const struct current *c, 
                                  .version = p->version ? p->version : "",
                                  .sha256 = p->digests.sha256,
                                  .replaces = c->exists && memcmp(c->sha256, p->digests.sha256, 32) != 0 };
-    enum err e = p->hidden ? OK : write_policy_refuses(t, &file, why);
 
+    p->hidden = p->hidden || repository_is_build_cache(txn_reader(t), p->repo_id);
+    enum err e = p->hidden ? OK : write_policy_refuses(t, &file, why);
     if (e == OK && !p->hidden && !c->exists && !p->restored) /* a kept copy can always come back */
         e = pin_refuses(t, &file, why);
     if (e)

@@ -4,6 +4,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/build_cache.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/time.h"
@@ -22,8 +23,9 @@ struct keeping *keeping_of(struct txn *t, int64_t repo_id)
         return t->keeping;
     struct keeping *keeping = t->keeping = arena_alloc(txn_arena(t), sizeof *keeping);
     struct sql *q = sql_query(t,
-                              "SELECT type, config ->> '$.repo.keep_deleted' FROM repository "
-                              "WHERE id = ? AND type NOT LIKE '%-proxy' AND type NOT LIKE '%-group'",
+                              "SELECT type, config ->> '$.repo.keep_deleted' FROM repository r "
+                              "WHERE id = ? AND type NOT LIKE '%-proxy' AND type NOT LIKE '%-group' "
+                              "AND NOT " IS_BUILD_CACHE("r"),
                               repo_id);
     *keeping = (struct keeping){ .repo_id = repo_id };
     if (sql_row(q) && txn_has(t, "deleted_artifact")) {

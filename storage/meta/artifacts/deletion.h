@@ -25,7 +25,7 @@ struct path_range paths_below(struct arena *a, const char *folder);
 /* What the running operation knows about the deletions in one repository. */
 struct keeping {
     int64_t repo_id;
-    const char *type;    /* NULL: it is not hosted, and keeps nothing */
+    const char *type;    /* NULL: it is not hosted, or a build cache, and keeps nothing */
     int64_t period_ms;   /* 0: it keeps nothing */
     int64_t deletion_id; /* the record of the operation's own request; 0: not looked up yet */
 };

@@ -3,11 +3,13 @@
  * (pantera/meta/artifacts/eviction.h). */
 #include "pantera/meta/artifacts/eviction.h"
 
+#include "pantera/meta/artifacts/build_cache.h"
 #include "pantera/meta/fleet/need.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
 #define COPIES "artifact a LEFT JOIN download d ON d.repo_id = a.repo_id AND d.path = a.path"
+#define IS_CACHE "(r.type LIKE '%-proxy' OR " IS_BUILD_CACHE("r") ")"
 #define USED_MS "max(a.modified_ms, coalesce(d.used_ms, d.day * 86400000, 0))"
 
 struct cache_size *cache_sizes(struct meta_reader *r, struct arena *a, unsigned *ret_count)
@@ -17,17 +19,19 @@ struct cache_size *cache_sizes(struct meta_reader *r, struct arena *a, unsigned 
     *ret_count = 0;
     if (!reader_has(r, EVICTION_SCHEMA))
         return NULL;
-    struct sql *q = sql_read(r, "SELECT r.id, r.name, s.bytes, json_extract(r.config, '$.repo.quota'), "
-                                "EXISTS (SELECT 1 FROM read_only WHERE repo_id IN (0, r.id)) "
-                                "FROM repository r JOIN repository_stats s ON s.repo_id = r.id "
-                                "WHERE r.type LIKE '%-proxy' ORDER BY r.id");
+    struct sql *q =
+        sql_read(r, "SELECT r.id, r.name, s.bytes, json_extract(r.config, '$.repo.quota'), "
+                    "EXISTS (SELECT 1 FROM read_only WHERE repo_id IN (0, r.id)), r.type LIKE '%-proxy' "
+                    "FROM repository r JOIN repository_stats s ON s.repo_id = r.id "
+                    "WHERE " IS_CACHE " ORDER BY r.id");
     while (sql_row(q)) {
         list = arena_grow(a, list, *ret_count, sizeof *list);
         list[(*ret_count)++] = (struct cache_size){ .repo_id = sql_int(q, 0),
                                                     .name = sql_str(q, 1, a),
                                                     .bytes = sql_int(q, 2),
                                                     .quota = sql_int(q, 3),
-                                                    .read_only = sql_int(q, 4) != 0 };
+                                                    .read_only = sql_int(q, 4) != 0,
+                                                    .is_proxy = sql_int(q, 5) != 0 };
     }
     sql_end(q);
     return list;
@@ -135,7 +139,7 @@ static bool copy_evict(struct txn *t, const json_t *copy)
     struct sql *q =
         sql_query(t,
                   "SELECT " USED_MS ", a.doc IS NULL FROM " COPIES " JOIN repository r ON r.id = a.repo_id "
-                  "WHERE a.repo_id = ? AND a.path = ? AND r.type LIKE '%-proxy'",
+                  "WHERE a.repo_id = ? AND a.path = ? AND " IS_CACHE,
                   repo_id, path);
 
     bool unused = sql_row(q) && sql_int(q, 0) <= arg_int(copy, "used_ms", 0);
@@ -150,6 +154,8 @@ static bool copy_evict(struct txn *t, const json_t *copy)
         return false;
     check(!sql_do(t, "DELETE FROM upstream WHERE repo_id = ? AND path = ? AND (? OR released_ms = 0)", "isi",
                   repo_id, path, (int64_t)hidden));
+    if (repository_is_build_cache(txn_reader(t), repo_id)) /* Most of its keys never come back. */
+        check(sql_do(t, "DELETE FROM download WHERE repo_id = ? AND path = ?", "is", repo_id, path) == OK);
     return true;
 }
 

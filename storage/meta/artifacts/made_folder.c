@@ -4,6 +4,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 
@@ -31,7 +32,10 @@ json_t *made_folders(struct meta_reader *r, struct arena *a, int64_t repo_id, co
 enum err op_folder_make(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *path = json_get_text(args, "path");
+    enum err e = read_only_refuses(t, arg_int(args, "repo_id", 0), why);
 
+    if (e != OK)
+        return e;
     sql_repeat(t,
                "DELETE FROM made_folder WHERE (repo_id, path) = "
                "(SELECT repo_id, path FROM made_folder WHERE made_ms < ?)",

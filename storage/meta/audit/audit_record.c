@@ -9,6 +9,7 @@
 #include "pantera/base/digest.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/build_cache.h"
 #include "storage/meta/audit/audit_change.h"
 #include "storage/meta/internal.h"
 #include "storage/meta/ops.h"
@@ -58,6 +59,13 @@ static const char *name_of(const json_t *args)
     return "";
 }
 
+/* The entries of a build cache would flood the log, and with it events and webhooks. */
+static bool is_cache_upload(struct txn *t, const char *op, const json_t *args)
+{
+    return (strcmp(op, "artifact.put") == 0 || strcmp(op, "import.put") == 0) &&
+           repository_is_build_cache(txn_reader(t), arg_int(args, "repo_id", 0));
+}
+
 void audit_begin(struct txn *t, const char *op, json_t *args, struct audit_trace *ret)
 {
     const struct rule *rule = rule_of(op);
@@ -70,6 +78,10 @@ void audit_begin(struct txn *t, const char *op, json_t *args, struct audit_trace
         return;
     ret->family = rule ? rule->family : NULL;
     ret->type = rule ? rule->type : type_of(t, op);
+    if (is_cache_upload(t, op, args)) { /* The checks of a request still need its type. */
+        ret->wanted = false;
+        return;
+    }
     ret->name = ret->family ? ret->family->name(t, args) : arena_strdup(txn_arena(t), name_of(args));
     ret->before = ret->family ? ret->family->read(t, args, false) : NULL;
 }

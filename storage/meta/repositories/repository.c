@@ -7,6 +7,7 @@
 
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/meta/artifacts/build_cache.h"
 #include "pantera/meta/artifacts/tag_history.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/format.h"
@@ -281,6 +282,8 @@ enum err op_repo_put(struct txn *t, const json_t *args, json_t **ret_result, str
     if ((e = storage_check(t, id, arg_text(args, "storage"), why)) ||
         (e = members_hidden(t, args, type, config, true, why)) ||
         (e = members_check(t, name, type, config, why)) || (e = upload_to_check(t, name, type, config, why)))
+        goto out;
+    if (exists && (e = build_cache_change_refuses(t, id, config, why)))
         goto out;
     if (exists)
         old = json_loads(row.config, 0, NULL);

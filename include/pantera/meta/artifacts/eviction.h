@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How full the caches of proxies are, and which of their copies were used least recently.
+/* How full proxies and build caches are, and which of their copies were used least recently.
  * Not here: when to evict, and how much (src/registry/proxy/evict.c).
  * Use:      a copy was last used when it was stored, or when download.note last named it. No index orders the
  *           copies by use, because every fetch and every note would have to update it.
@@ -20,9 +20,9 @@ struct cache_size {
     const char *name;
     int64_t bytes;
     int64_t quota; /* 0: no limit */
-    bool read_only;
+    bool read_only, is_proxy;
 };
-/* All proxies, by id. Gives none while a cluster is being upgraded from a version without eviction. */
+/* All proxies and build caches, by id. Gives none during an upgrade from a version without eviction. */
 struct cache_size *cache_sizes(struct meta_reader *r, struct arena *a, unsigned *ret_count);
 
 struct cache_copy {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Folders that a client has made before their files. Clients of Artifactory make a folder and then ask
- * whether their target is one; without it they would store each file under the folder's name. Other folders
- * exist only through their files, so a made one is forgotten after a day.
+/* Folders that a client has made before their files. Clients of WebDAV and Artifactory make a folder and
+ * then ask whether it exists; without it, Artifactory's would store each file under the folder's name. Other
+ * folders exist only through their files, so a made one is forgotten after a day.
  *
  *   folder.make {repo_id, path}      CONFLICT: there is a file with this path
  *   folder.forget {repo_id, path}    also those below it */
