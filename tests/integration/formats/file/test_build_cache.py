@@ -23,8 +23,8 @@ def create_cache(admin, quota):
     admin.must("PUT", "/repositories/cache", {"repo": keys})
 
 
-def signed_in(bench, folder):
-    url = f"http://127.0.0.1:{bench.node.api_port}"
+def signed_in(node, folder):
+    url = f"http://127.0.0.1:{node.api_port}"
     return Workstation(folder, {"PANTERA_USER_PASS": PASSWORD, "PANTERA_URL": url})
 
 
@@ -224,7 +224,7 @@ def test_a_file_that_is_moved_out_of_a_cache_is_an_ordinary_one(bench, tmp_path)
         bench.repository("file"),
     )
     admin.put(f"/{cache}/rescued.zip", b"precious")
-    machine = signed_in(bench, tmp_path)
+    machine = signed_in(bench.node, tmp_path)
     assert "permanently deletes 1 file" in machine.run(f"pantera repo delete {cache} --dry-run")
     machine.run(f"pantera file move {cache} rescued.zip {plain}")
     assert "rescued.zip" in machine.run(f"pantera file list {plain}")
@@ -245,7 +245,7 @@ def test_only_a_cache_answers_the_probes_of_nix_and_turborepo(bench):
 
 def test_setup_writes_a_read_only_configuration_unless_it_is_for_publishing(bench, tmp_path):
     cache = bench.repository("file", build_cache=True, quota=99)
-    machine = signed_in(bench, tmp_path)
+    machine = signed_in(bench.node, tmp_path)
     rc = machine.write("~/.bazelrc", "build --jobs=2\n")
     for option, uploads in (("--publish", "true"), ("", "false")):
         machine.run(f"pantera setup bazel {cache} {option}")
@@ -257,3 +257,14 @@ def test_setup_writes_a_read_only_configuration_unless_it_is_for_publishing(benc
     reader = Client(bench.node, token=machine.path("~/.netrc").read_text().split()[-1])
     assert reader.repo("PUT", f"/{cache}/ac/1", b"1").status == 403
     assert "supported clients: curl\n" in machine.run(f"pantera setup bazel {bench.repository('file')}", 2)
+
+
+def test_setup_does_not_give_ccache_an_address_that_would_break_it(make_node, tmp_path):
+    node = make_node({"base_url": "https://registry.test"})
+    create_cache(node.admin(), 99)
+    machine = signed_in(node, tmp_path / "home")
+    assert "needs the storage helper" in machine.run("pantera setup ccache cache", 1)
+    assert not machine.path("~/.config/ccache/ccache.conf").exists()
+    machine.program("ccache-storage-https", "")
+    machine.run("pantera setup ccache cache")
+    assert "https://__token__:" in machine.path("~/.config/ccache/ccache.conf").read_text()
