@@ -224,6 +224,8 @@ static void read_service(struct arena *a, const char *rest, struct npm_path *ret
         read_tags(a, rest, ret);
     else if (consume(&rest, "npm/v1/attestations"))
         read_attestations(a, rest, ret);
+    else if (consume(&rest, "stage"))
+        ret->what = NPM_STAGE;
 }
 
 void npm_path_read(struct arena *a, const char *path, struct npm_path *ret)

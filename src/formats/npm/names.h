@@ -37,6 +37,7 @@ enum npm_what {
     NPM_BULK,
     NPM_ATTESTATIONS,
     NPM_KEYS,
+    NPM_STAGE, /* anything of `npm stage` */
 };
 struct npm_path {
     enum npm_what what;

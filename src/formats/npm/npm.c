@@ -133,6 +133,12 @@ static void npm_handle(struct http_request *req, const struct repo *repo, const 
         if (!forbidden(req, repo, REPO_READ))
             reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
         return;
+    case NPM_STAGE:
+        if (!forbidden(req, repo, REPO_READ))
+            reply_fail_text(req, ERR_NOT_FOUND,
+                            "staged publishing is not supported; publish to a staging repository, and then "
+                            "run 'pantera package move'");
+        return;
     case NPM_ATTESTATIONS:
         if (req->method & ~(HTTP_M_GET | HTTP_M_HEAD))
             not_allowed(req, "GET, HEAD");

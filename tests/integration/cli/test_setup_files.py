@@ -242,6 +242,13 @@ def test_an_unsafe_edit_changes_nothing_and_prints_the_text(admin, w, case):
     assert (set(w.home.rglob("*")), path.read_bytes(), len(tokens(admin))) == before
 
 
+def test_pnpm_gets_jsr_packages_from_a_group_but_not_from_a_hosted_repository(w, admin):
+    w.run("pantera setup pnpm npm-own")
+    assert "@jsr" not in w.path("~/.npmrc").read_text()
+    w.run("pantera setup pnpm npm-all")
+    assert f"@jsr:registry={admin.url}/npm-all/\n" in w.path("~/.npmrc").read_text()
+
+
 def test_a_link_stays_a_link_and_a_read_only_file_is_refused(w):
     target = w.write("~/dotfiles/npmrc", "fund=false\n")
     w.path("~/.npmrc").symlink_to("dotfiles/npmrc")

@@ -92,4 +92,6 @@ def test_account(cluster, front):
     assert home.npm("owner", "ls", "a").stdout.strip() == "pat <>"
     said = home.npm("owner", "add", "admin", "a", ok=False).said
     assert "package owners are not supported" in said, said
+    staged = admin.repo("POST", "/npm/-/stage/package/a", b"{}")
+    assert staged.status == 404 and "staged publishing is not supported" in staged.json()["error"]
     assert all(n >= 5 for n in front.counts.values()), front.counts
