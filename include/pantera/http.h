@@ -224,6 +224,8 @@ void http_set_header(struct http_request *req, const char *name, const char *val
  * no body. */
 void http_reply(struct http_request *req, int status, const char *content_type, const void *body,
                 size_t size);
+/* Redirects to the request's URL with a slash after its path. */
+void http_redirect_to_folder(struct http_request *req);
 /* Begins a streamed reply. `length` -1: chunked, or until the connection closes for HTTP/1.0. */
 void http_reply_begin(struct http_request *req, int status, const char *content_type, int64_t length);
 /* Borrows `data` until `on_sent`, which never runs inside the call. One write at a time. If the

@@ -116,6 +116,7 @@ struct upstream_request {
      * may_move: a temporary redirect has stated none. */
     int64_t lifetime_ms;
     bool may_move;
+    bool varies_by_accept; /* Set in on_head too: Vary says so, in the answer or in a redirect. */
     /* REFUSED with 401 or 403, and wrong credentials are not the reason: none were sent, the token service
      * has accepted them, or the remote has refuses_unknown. Many registries answer so for names that they
      * lack. */
@@ -143,6 +144,8 @@ void upstream_cancel(struct upstream_request *r); /* calls on_done later, and no
 bool upstream_decodes(const char *url);
 /* A header of the answer by lower-case name, or NULL; valid from on_head until on_done returns. */
 const char *upstream_header(const struct upstream_request *r, const char *name);
+/* The same for a list, which can have several header lines. They are joined with commas. */
+const char *upstream_header_list(const struct upstream_request *r, const char *name);
 const char *upstream_outcome_name(enum upstream_outcome o); /* "ok", "not_modified", ... */
 
 /* --- for the whole process --- */

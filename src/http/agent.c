@@ -14,6 +14,7 @@ static const struct known_agent {
 } known_agents[] = {
     { .product = "Mozilla/", .habits = AGENT_IS_BROWSER },
     { .product = "Wget", .habits = AGENT_SKIPS_RECEIVED_BYTES },
+    { .product = "rclone/", .habits = AGENT_COPIES_FOLDERS },
 
     { .product = "Apache-Maven/", .habits = AGENT_UPLOADS_METADATA_LAST },
     { .product = "Gradle/", .habits = AGENT_UPLOADS_METADATA_LAST | AGENT_READS_HTML_LISTINGS },

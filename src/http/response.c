@@ -269,6 +269,15 @@ void http_reply(struct http_request *req, int status, const char *content_type, 
     keep(ex, SEG_DATA);
 }
 
+void http_redirect_to_folder(struct http_request *req)
+{
+    const char *name = strrchr(req->target, '/') + 1;
+
+    http_set_header(req, "Location",
+                    arena_printf(&req->arena, "./%s/%s%s", name, *req->query ? "?" : "", req->query));
+    http_reply(req, 302, NULL, NULL, 0);
+}
+
 static void reply_prepared(struct http_request *req, int status, const char *head, size_t head_size, int fd,
                            int64_t offset, const void *data, int64_t size)
 {

@@ -186,7 +186,7 @@ struct warm_entry {
     /* of a proxy's copy; otherwise 0 or NULL */
     int64_t released_ms;
     int64_t checked_ms; /* when it was fetched or compared */
-    const char *url, *remote;
+    const char *url, *remote, *link, *accept;
     /* identity.c: the index entry that agrees with the row, and when it was read (monotonic clock) */
     struct index_trail trail;
     uint64_t confirmed_ms;

@@ -61,3 +61,8 @@ int64_t lifetime_parse(const struct caching_headers *h, int64_t now_ms)
         return lifetime_ms;
     return lifetime_ms > age_ms ? lifetime_ms - age_ms : 0;
 }
+
+bool vary_has_accept(const char *vary)
+{
+    return vary && (directive_find(vary, "accept") || directive_find(vary, "*"));
+}

@@ -28,6 +28,7 @@ struct caching_headers {
 };
 /* The time that is left of the response's lifetime, or LIFETIME_UNKNOWN. */
 int64_t lifetime_parse(const struct caching_headers *h, int64_t now_ms);
+bool vary_has_accept(const char *vary); /* NULL is fine */
 
 /* --- breaker.c: pure --- */
 enum breaker_state { BREAKER_CLOSED, BREAKER_HALF_OPEN, BREAKER_OPEN };

@@ -234,16 +234,23 @@ static void answer_begins(struct upstream_private *p)
         r->on_head(r);
 }
 
-static void lifetime_note(struct upstream_private *p)
+static const char *header_list(struct upstream_private *p, const char *name)
 {
-    struct strbuf directives = strbuf_in(&p->arena);
-    struct upstream_request *r = p->request;
+    struct strbuf list = strbuf_in(&p->arena);
     const char *value;
     size_t at = 0;
 
-    while ((value = client_header_next(&p->call, "cache-control", &at)))
-        strbuf_printf(&directives, "%s,", value);
-    const struct caching_headers headers = { .cache_control = directives.text,
+    while ((value = client_header_next(&p->call, name, &at)))
+        strbuf_printf(&list, "%s%s", list.length ? ", " : "", value);
+    return list.length ? list.text : NULL;
+}
+
+static void caching_note(struct upstream_private *p)
+{
+    struct upstream_request *r = p->request;
+
+    r->varies_by_accept |= vary_has_accept(header_list(p, "vary"));
+    const struct caching_headers headers = { .cache_control = header_list(p, "cache-control"),
                                              .expires = client_header(&p->call, "expires"),
                                              .date = client_header(&p->call, "date"),
                                              .age = client_header(&p->call, "age") };
@@ -261,10 +268,10 @@ static void on_head(struct client_request *call)
         p->next_step = STEP_TOKEN;
     } else if (request_is_redirected(p)) {
         p->next_step = STEP_HOP;
-        lifetime_note(p);
+        caching_note(p);
     } else {
         p->next_step = STEP_END;
-        lifetime_note(p);
+        caching_note(p);
         answer_begins(p);
     }
     if (!p->body && !p->canceled && call->length > DRAIN_MOST) {
@@ -644,7 +651,7 @@ enum err upstream_submit(struct upstream *u, struct upstream_request *r, struct 
     copy_inputs(p);
     r->priv = p;
     r->lifetime_ms = LIFETIME_UNKNOWN;
-    r->may_move = false;
+    r->may_move = r->varies_by_accept = false;
     r->status = 0;
     r->length = -1;
     r->url = p->url.text;
@@ -687,6 +694,11 @@ void upstream_cancel(struct upstream_request *r)
 const char *upstream_header(const struct upstream_request *r, const char *name)
 {
     return r->priv->asked ? client_header(&r->priv->call, name) : NULL;
+}
+
+const char *upstream_header_list(const struct upstream_request *r, const char *name)
+{
+    return r->priv->asked ? header_list(r->priv, name) : NULL;
 }
 
 /* --- one for each worker --- */

@@ -46,6 +46,11 @@ enum agent_habit {
     AGENT_AVOIDS_LFS = 1 << 13,
     /* It deletes its shards before the commit, because it assumes that LFS has taken them. */
     AGENT_RELIES_ON_LFS = 1 << 14,
+
+    /* --- folders --- */
+    /* It copies a folder by the links on one HTML page, without asking for HTML. Unless a path redirects to
+     * one with a slash at its end, it takes the path for a file. */
+    AGENT_COPIES_FOLDERS = 1 << 15,
 };
 
 /* True if one of the products in the request's User-Agent has this habit. */

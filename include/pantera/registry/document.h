@@ -504,6 +504,9 @@ struct file_want {
     bool owned_by_package;
     /* Of a signature or of metadata: the path of the described file, whose owner is asked first. Or NULL. */
     const char *accompanies;
+    /* Of a download site: `url_path` and `accept` are the client's, and must be set. A response that varies
+     * by Accept is only sent to clients with the same one, and upstream's Link header is passed on. */
+    bool is_passed_on;
     package_owns *owns; /* NULL: the default, see package_owns */
     /* If set, it is called instead of answering, when the bytes are stored in `repo` (the
      * requested repository or a member of it) and the policy allows them. `here_most`: largest

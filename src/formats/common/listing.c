@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lists a folder as HTML, as JSON or as text with one path per line. Pages:
  * ?limit= (1000 by default and at most) and ?after=, the last name of the previous page, with its
- * slash if it is a folder. A Link header (RFC 8288) leads to the next page. */
+ * slash if it is a folder. A Link header (RFC 8288) leads to the next page.
+ * A client that copies folders gets one page of HTML, at a URL that ends in a slash. Others cannot be
+ * redirected, because scripts read the listing without following redirects. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,7 +22,7 @@
 #include "pantera/reply.h"
 #include "src/formats/common/listing.h"
 
-enum { LISTING_LIMIT = 1000 };
+enum { LISTING_LIMIT = 1000, WHOLE_FOLDER_LIMIT = 20000 };
 #define LISTING_BYTES MIB(8) /* enough for 1000 names of maximal length */
 
 struct listing {
@@ -151,7 +153,8 @@ static bool is_resolver(const struct listing *l)
 
 static void listing_reply(const struct listing *l)
 {
-    const char *type = choose(is_resolver(l) ? "text/html" : http_header(l->req, "accept"));
+    bool needs_html = is_resolver(l) || agent_has(l->req, AGENT_COPIES_FOLDERS);
+    const char *type = choose(needs_html ? "text/html" : http_header(l->req, "accept"));
     struct buf b;
 
     buf_init(&b, LISTING_BYTES);
@@ -161,7 +164,7 @@ static void listing_reply(const struct listing *l)
         put_json(l, &b);
     else
         put_text(l, &b);
-    http_set_header(l->req, "Vary", is_resolver(l) ? "Accept, User-Agent" : "Accept");
+    http_set_header(l->req, "Vary", needs_html ? "Accept, User-Agent" : "Accept");
     http_set_header(l->req, "Content-Security-Policy", HTTP_POLICY_LINKS);
     if (l->after)
         http_set_header(l->req, "Link",
@@ -224,6 +227,23 @@ static void hide(struct listing *l)
     l->count = kept;
 }
 
+/* A client that copies folders ignores the link to the next page, and would report success for a part. */
+static void whole_folder_reply(const struct listing *l)
+{
+    const char *target = l->req->target;
+
+    if (target[strlen(target) - 1] != '/') {
+        http_set_header(l->req, "Vary", "User-Agent");
+        http_redirect_to_folder(l->req);
+    } else if (l->more) {
+        reply_fail_text(l->req, ERR_BAD_REQUEST,
+                        "the folder has more than %d entries; list it in pages with ?limit= and ?after=",
+                        WHOLE_FOLDER_LIMIT);
+    } else {
+        listing_reply(l);
+    }
+}
+
 bool format_listing(struct http_request *req, const struct repo *repo, const char *folder)
 {
     size_t n = strlen(folder);
@@ -237,7 +257,8 @@ bool format_listing(struct http_request *req, const struct repo *repo, const cha
     l.folder = n && folder[n - 1] == '/' ? arena_strndup(&req->arena, folder, n - 1) : folder;
     if (limit < 1 || limit > LISTING_LIMIT)
         limit = LISTING_LIMIT;
-    l.limit = (unsigned)limit;
+    bool is_whole = !limit_text && !after && agent_has(req, AGENT_COPIES_FOLDERS);
+    l.limit = is_whole ? WHOLE_FOLDER_LIMIT : (unsigned)limit;
     if (after && (!*after || strlen(after) > LIMIT_PATH))
         after = NULL;
     /* Not req->reach: the right on a path does not include what is below it. */
@@ -258,7 +279,10 @@ bool format_listing(struct http_request *req, const struct repo *repo, const cha
     hide(&l);
     if (!l.count && !l.more && !after && *l.folder && repository_kind(repo) == REPO_GROUP)
         return false;
-    listing_reply(&l);
+    if (is_whole)
+        whole_folder_reply(&l);
+    else
+        listing_reply(&l);
     return true;
 }
 

@@ -97,9 +97,7 @@ static bool index_served(struct http_request *req, const struct repo *repo, cons
     http_set_header(req, "Vary", "Accept");
     if (has_slash)
         return registry_get_as(req, repo, index, &page, reply_fail);
-    /* Relative links in the page need the slash. */
-    http_set_header(req, "Location", arena_printf(&req->arena, "./%s/", path_file_name(req->target)));
-    http_reply(req, 302, NULL, NULL, 0);
+    http_redirect_to_folder(req); /* Relative links in the page need the slash. */
     return true;
 }
 

@@ -3,9 +3,12 @@
  * to queries ("?platform=darwin") and to folders, whose pages version managers read. */
 #include "src/formats/file/site.h"
 
+#include <ctype.h>
 #include <string.h>
+#include <strings.h>
 
 #include "pantera/base/query_path.h"
+#include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/stage.h"
@@ -45,9 +48,51 @@ static bool is_hosted(struct http_request *req, const struct repo *repo, const c
     return false;
 }
 
-static const char *url_of(struct arena *a, const char *path, const char *query)
+/* The path as the client has escaped it. NULL: a dialect has changed the path. */
+static const char *spelling_of(struct http_request *req, const char *path)
 {
-    return arena_printf(a, "%s%s%s", percent_encode(a, path, true), *query ? "?" : "", query);
+    size_t skipped = req->base ? strlen(req->base) + 1 : 0, length = strlen(req->target);
+
+    if (skipped == 0 || skipped > length)
+        return NULL;
+    const char *spelled = req->target + skipped;
+    char *decoded = arena_alloc(&req->arena, length + 1);
+    bool is_path = percent_decode(spelled, length - skipped, decoded, &length) && length == strlen(path) &&
+                   memcmp(decoded, path, length) == 0;
+    return is_path ? spelled : NULL;
+}
+
+/* Some servers compare the path before they decode it, so it keeps the client's spelling. But '+' and ';' are
+ * always escaped: S3 reads the first as a space, and Tomcat ignores what follows the second, so they would
+ * fetch another file than the one that blocks and the cache know. */
+static const char *url_of(struct http_request *req, const char *path, const char *query)
+{
+    struct arena *a = &req->arena;
+    const char *spelled = spelling_of(req, path);
+    struct strbuf url = strbuf_in(a);
+
+    for (const char *at = spelled ? spelled : percent_encode(a, path, true); *at; at++) {
+        if (isalnum((unsigned char)*at) || strchr("-._~!$&'()*,=:@/%", *at))
+            strbuf_add(&url, at, 1);
+        else
+            strbuf_printf(&url, "%%%02X", (unsigned char)*at);
+    }
+    strbuf_printf(&url, "%s%s", *query ? "?" : "", query);
+    return url.text;
+}
+
+/* A browser's preference for web pages is not passed on. Many sites follow it without saying so in Vary, and
+ * builds would then get that page from the cache. */
+static const char *accept_of(const struct http_request *req)
+{
+    enum { ACCEPT_BYTES_MAX = 1024 };
+    const char *accept = http_header(req, "accept");
+    size_t length = accept ? strlen(accept) : 0;
+
+    if (length == 0 || length > ACCEPT_BYTES_MAX || !utf8_valid(accept, length) ||
+        strncasecmp(accept, "text/html", strlen("text/html")) == 0)
+        return "*/*";
+    return accept;
 }
 
 /* Programs that page through the listing or ask for JSON expect ours. So does the root of a group, where
@@ -105,7 +150,9 @@ static void folder_get(struct http_request *req, const struct repo *repo, const 
     /* No query begins with '#', so this is not the path of a real index.html. */
     const char *page = arena_printf(a, "%sindex.html", folder), *key = arena_printf(a, "#%s", query);
     const struct file_want want = { .path = file_path_with_query(a, page, key),
-                                    .url_path = url_of(a, folder, query),
+                                    .url_path = url_of(req, folder, query),
+                                    .accept = accept_of(req),
+                                    .is_passed_on = true,
                                     .package = *package ? package : NULL,
                                     .hidden = true,
                                     .change = FILE_EXPIRES };
@@ -130,6 +177,8 @@ void site_get(struct http_request *req, const struct repo *repo, const char *pat
                               .digest_kinds = DIGEST_SHA256 | DIGEST_SHA1 | DIGEST_MD5,
                               .package = package_of(a, path),
                               .in_folder = true,
+                              .accept = accept_of(req),
+                              .is_passed_on = true,
                               .change = FILE_MAY_CHANGE };
 
     if (!*path_file_name(path)) {
@@ -140,9 +189,10 @@ void site_get(struct http_request *req, const struct repo *repo, const char *pat
         cached_response_get(req, repo, path);
         return;
     }
-    if (*query && urls_reach_upstream(req, repo, want.package) && !is_hosted(req, repo, path)) {
+    if (*query && urls_reach_upstream(req, repo, want.package) && !is_hosted(req, repo, path))
         want.path = file_path_with_query(a, path, query);
-        want.url_path = url_of(a, path, query);
-    }
+    else
+        query = "";
+    want.url_path = url_of(req, path, query);
     registry_file(req, repo, &want, reply_fail);
 }

@@ -18,6 +18,7 @@
 #include "src/registry/index/source.h"
 #include "src/registry/proxy/flying.h"
 #include "src/registry/proxy/lifetime.h"
+#include "src/registry/proxy/links.h"
 #include "src/registry/proxy/remote_health.h"
 #include "src/registry/proxy/suspicion.h"
 
@@ -156,6 +157,8 @@ static void change_head(struct flight *f, void *arg)
     f->view.content_type = f->content_type;
     f->view.remote_url = f->remote_url;
     f->view.final_url = f->final_url;
+    f->view.link = f->link;
+    f->view.accept = f->accept;
     f->view.answered = true;
     f->view.modified_ms = 0;
     if (f->last_modified)
@@ -183,6 +186,25 @@ static void page_note(struct flight *f)
         f->etag = f->last_modified = NULL;
 }
 
+/* A proxy that ignores queries would answer the link to the next page with the first page. */
+static const char *link_of_response(struct flight *f)
+{
+    const struct upstream_request *r = &f->request;
+    const struct repo *proxy = flight_repo(f);
+
+    if (!f->order.file.is_passed_on || !proxy || !registry_forwards_urls(proxy))
+        return NULL;
+    return links_below_remote(&f->arena, upstream_header_list(r, "link"), r->url, f->remote_url);
+}
+
+static const char *accept_of_response(const struct flight *f)
+{
+    const struct upstream_request *r = &f->request;
+    bool varies = r->status < 400 ? r->varies_by_accept : r->status == 406 || r->status == 415;
+
+    return f->order.file.is_passed_on && varies ? f->order.file.accept : NULL;
+}
+
 /* Copies what the cached file needs of the headers. */
 static void head_keep(struct flight *f, struct upstream_request *r)
 {
@@ -194,6 +216,8 @@ static void head_keep(struct flight *f, struct upstream_request *r)
     f->asked_url = strcmp(asked, r->url) != 0 ? kept(f, asked) : NULL;
     f->content_type =
         f->order.file.content_type ? f->order.file.content_type : kept(f, upstream_header(r, "content-type"));
+    f->link = link_of_response(f);
+    f->accept = accept_of_response(f);
     f->released_ms = f->facts.released_ms;
     if (!f->released_ms && f->last_modified)
         (void)clock_parse_http_date(f->last_modified, &f->released_ms);
@@ -398,6 +422,8 @@ static void ask_failed(struct flight *f)
     if ((r->outcome == UPSTREAM_FAILED || r->outcome == UPSTREAM_TOO_MANY) && reconnect_later(f))
         return;
     remote_error_note(f);
+    if (r->status >= 400 && !f->received)
+        f->accept = accept_of_response(f);
     if (r->outcome == UPSTREAM_NOT_FOUND)
         outcome.err = f->page || f->reconnect.active ? ERR_UPSTREAM : ERR_NOT_FOUND;
     if (r->err == ERR_UPSTREAM_REFUSED && r->concealed && !is_listed)
@@ -462,6 +488,9 @@ static bool confirms_other_file(struct flight *f)
         upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.file.path, &row) != OK ||
         !row.url)
         return false;
+    const char *link = link_of_response(f);
+    if ((accept_of_response(f) && !row.accept) || (link && (!row.link || strcmp(link, row.link) != 0)))
+        return true; /* The bytes may be the same, but the copy's headers are not. */
     const char *stored = row.etag ? row.etag : row.last_modified;
     const char *current = upstream_header(&f->request, row.etag ? "etag" : "last-modified");
     if (!stored || !current)
@@ -660,8 +689,10 @@ void flight_next(struct flight *f)
     f->remote_url = arena_strdup(&f->arena, remote->url);
     flight_changed(f, change_asked, &(bool){ suspicion_applies(f) });
     f->comparing = may_compare(f);
-    if (f->order.file.accept)
-        headers[n++] = arena_printf(&f->arena, "Accept: %s", f->order.file.accept);
+    /* The first part of the file may have come from another node, for another client. */
+    const char *accept = f->reconnect.active && f->accept ? f->accept : f->order.file.accept;
+    if (accept)
+        headers[n++] = arena_printf(&f->arena, "Accept: %s", accept);
     headers[n++] = wants_gzip(f) ? "Accept-Encoding: gzip" : "Accept-Encoding: identity";
     if (f->reconnect.active)
         reconnect_headers(f, headers, &n);

@@ -270,6 +270,7 @@ static void change_over(struct flight *f, void *arg)
     f->view.over = true;
     f->view.outcome = f->outcome;
     f->view.record = f->record;
+    f->view.accept = f->accept;
 }
 
 static void release_claim(struct flight *f)

@@ -63,6 +63,7 @@ struct flight_view {
     bool slow;                          /* takes long: begin the reply with the first bytes */
     const char *content_type;           /* NULL: none was given */
     const char *remote_url, *final_url; /* when answered; or NULL */
+    const char *link, *accept;          /* as in upstream_row */
     int64_t modified_ms;                /* upstream's Last-Modified, or 0 */
 };
 

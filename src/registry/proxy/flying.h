@@ -157,6 +157,7 @@ struct flight {
     bool comparing;        /* the request is a HEAD for the digest of a cached document */
     const char *asked_url; /* if it has redirected to final_url; else NULL */
     const char *remote_url, *final_url, *etag, *last_modified, *content_type;
+    const char *link, *accept; /* as in upstream_row */
     struct digest_values announced;
     int64_t released_ms, lifetime_ms;
     char *before; /* the cached copy of a document that grows: ask only for the rest; or NULL */

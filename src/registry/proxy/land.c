@@ -44,6 +44,8 @@ static void unstored_keep(struct flight *f)
     struct upstream_row origin = { .remote = f->remote_url,
                                    .url = f->final_url,
                                    .last_modified = f->last_modified,
+                                   .link = f->link,
+                                   .accept = f->accept,
                                    .released_ms = f->released_ms,
                                    .checked_ms = now };
     struct artifact_row row = { .size = f->scratched,
@@ -308,6 +310,10 @@ void flight_land(struct flight *f)
     json_object_set_new(args, "upstream", upstream_args(f));
     if (f->order.file.change == FILE_MAY_CHANGE)
         json_object_set_new(args, "lifetime_ms", json_integer(f->lifetime_ms));
+    if (f->order.file.is_passed_on && flight_repo(f))
+        json_object_set_new(args, "site",
+                            json_pack("{s:s, s:s*, s:s*}", "type", flight_repo(f)->type, "link", f->link,
+                                      "accept", f->accept));
     if (f->view.has_early_copy)
         json_object_set_new(args, "purge_serial", json_integer(f->purge_serial));
     if (f->document.kind->content)

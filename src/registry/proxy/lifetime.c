@@ -5,10 +5,12 @@
 #include <fnmatch.h>
 #include <string.h>
 
+#include "pantera/base/clock.h"
 #include "pantera/base/query_path.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/repositories/settings.h"
+#include "pantera/registry/stage.h"
 #include "src/registry/proxy/flying.h"
 
 enum { LIFETIME_MAX_MS = 24 * 3600 * 1000 };
@@ -77,4 +79,40 @@ struct path_rules copy_rules(struct worker *w, struct arena *a, const struct rep
         rules.keeps_vanished = true; /* Builds still need a release that the site has removed. */
     }
     return rules;
+}
+
+/* 0: never. */
+static int64_t companion_expiry_ms(struct worker *w, struct arena *a, const struct repo *proxy,
+                                   const char *path)
+{
+    const struct file_want want = { .path = path, .change = FILE_MAY_CHANGE };
+    int64_t ttl_ms = copy_rules(w, a, proxy, &want).ttl_ms;
+    int64_t checked_ms = path_record_read(w, proxy, path, true).checked_ms;
+
+    return ttl_ms == TTL_FOREVER || checked_ms == 0 ? 0 : checked_ms + ttl_ms;
+}
+
+int64_t copy_follow_companions(struct worker *w, struct arena *a, const struct repo *proxy,
+                               const struct file_want *want)
+{
+    int64_t now_ms = clock_wall_ms(), next_ms = 0;
+    struct upstream_row row;
+    struct registry_stat copy;
+
+    if (upstream_row_get(w->reader, a, proxy->id, want->path, &row) != OK ||
+        registry_stat(w->registry, a, proxy, want->path, &copy) != OK)
+        return 0;
+    if (row.outdated_ms > row.checked_ms)
+        path_doubt(proxy->id, want->path, row.outdated_ms);
+    if (!row.etag && !row.last_modified && copy.size >= LARGE_FILE_BYTES)
+        return 0; /* Every check is a whole download, so only a change is worth one. */
+    for (const char **path = upstream_companions(w->reader, a, proxy->id, proxy->type, want->path); *path;
+         path++) {
+        int64_t expiry_ms = companion_expiry_ms(w, a, proxy, *path);
+        if (expiry_ms > now_ms)
+            next_ms = clock_earlier(next_ms, expiry_ms);
+        else if (expiry_ms > 0)
+            path_doubt(proxy->id, want->path, expiry_ms - 1);
+    }
+    return next_ms;
 }

@@ -14,5 +14,9 @@ int64_t lifetime_of_response(struct flight *f, const struct repo *proxy);
 /* The rules for the stored copy of `want`. Their ttl_ms is TTL_FOREVER if it never expires. */
 struct path_rules copy_rules(struct worker *w, struct arena *a, const struct repo *proxy,
                              const struct file_want *want);
+/* A file, its checksums and its signatures expire together. This doubts the copy of `want` if one of the
+ * others has changed or expired since its last check. Returns when the next of them expires; 0: never. */
+int64_t copy_follow_companions(struct worker *w, struct arena *a, const struct repo *proxy,
+                               const struct file_want *want);
 
 #endif

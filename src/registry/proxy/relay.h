@@ -19,6 +19,7 @@ struct relay_head {
     int64_t length, released_ms;
     const char *remote_url, *final_url, *asked_url, *etag, *last_modified, *content_type, *validator;
     struct digest_values announced, wanted;
+    const char *link, *accept; /* since 0.8.0 */
 };
 
 /* relay_wire.c */

@@ -73,6 +73,8 @@ static enum err relay_first_head(struct flight *f, const struct relay_head *h, s
     f->etag = h->etag;
     f->last_modified = h->last_modified;
     f->content_type = h->content_type;
+    f->link = h->link;
+    f->accept = h->accept;
     f->released_ms = h->released_ms;
     f->announced = h->announced;
     f->reconnect.validator = h->validator;

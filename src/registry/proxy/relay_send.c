@@ -55,6 +55,8 @@ static void sender_head(struct relay_sender *s, bool has_bytes)
         .validator = f->reconnect.validator,
         .announced = f->announced,
         .wanted = flight_wanted_digests(f),
+        .link = f->link,
+        .accept = f->accept,
     };
 
     relay_head_write(sender_message(s, RELAY_HEAD), &head);

@@ -64,6 +64,8 @@ void relay_head_write(struct buf *b, const struct relay_head *h)
     relay_text_write(b, h->validator);
     relay_digests_write(b, &h->announced);
     relay_digests_write(b, &h->wanted);
+    relay_text_write(b, h->link);
+    relay_text_write(b, h->accept);
 }
 
 bool relay_head_read(struct cursor *c, struct arena *a, struct relay_head *ret)
@@ -81,5 +83,7 @@ bool relay_head_read(struct cursor *c, struct arena *a, struct relay_head *ret)
     ret->validator = relay_text_read(c, a);
     relay_digests_read(c, &ret->announced);
     relay_digests_read(c, &ret->wanted);
+    ret->link = cursor_left(c) ? relay_text_read(c, a) : NULL;
+    ret->accept = cursor_left(c) ? relay_text_read(c, a) : NULL;
     return !c->bad && ret->remote_url && ret->length >= -1;
 }

@@ -76,6 +76,8 @@ struct serve { /* the request's memory */
     uv_timer_t *patience; /* or NULL */
     int64_t begun_ms;     /* wall clock */
     bool has_rechecked;   /* the indexes, before a 404 */
+    bool wants_variant;   /* want.path is that of the copy for the client's Accept (serve_site.c) */
+    bool has_site_headers;
     bool lost_once;       /* a copy without object is fetched again only once */
     bool tried_copy;      /* try_copy has run */
     bool unreachable;     /* the current member has the file, but its store fails */
@@ -157,6 +159,16 @@ void serve_patience_end(struct serve *s); /* with the request */
 /* --- serve_stored.c --- */
 bool serve_stored(struct serve *s, const struct repo *member); /* true: it answers, or goes on later */
 void serve_landed(struct serve *s);                            /* a flight has stored the file */
+
+/* --- serve_site.c --- */
+void site_request_prepare(struct serve *s); /* before the first member's turn */
+/* `accept`, as in upstream_row, shows that the response is for other clients. */
+bool site_is_for_others(const struct serve *s, const char *accept);
+bool site_has_variant(const struct serve *s, const struct repo *member);
+void site_variant_choose(struct serve *s); /* The current member's turn must then start over. */
+/* True: the reply is a redirect, because upstream's led to `final_url`, which is the path as a folder. */
+bool site_folder_redirect(struct serve *s, const char *final_url);
+void site_headers_set(struct serve *s, const char *link, const char *accept);
 
 /* --- serve_twin.c --- */
 bool serve_twin(struct serve *s, const struct repo *proxy); /* true: the download goes on later */

@@ -199,6 +199,7 @@ static void serve_begin(struct serve *s, const struct flight_view *v, const stru
         s->ends_unverified = !v->has_digest && !blocks_exist(s->worker->reader, BLOCK_DIGEST);
         length = s->end - s->offset;
     }
+    site_headers_set(s, v->link, v->accept);
     http_set_header(s->req, "Accept-Ranges", "bytes");
     if (v->modified_ms > 0)
         http_set_header(s->req, "Last-Modified", clock_http_date(http_modified(v->modified_ms), date));
@@ -222,6 +223,12 @@ static void turn_repeat(struct serve *s)
 {
     chase_end(s);
     serve_members(s);
+}
+
+static void variant_request(struct serve *s)
+{
+    site_variant_choose(s);
+    turn_repeat(s);
 }
 
 static void serve_failed(struct serve *s, struct flight_view *v)
@@ -272,11 +279,25 @@ static bool worth_beginning(const struct flight_view *v, int64_t first)
            (v->good || v->visible - first >= (int64_t)BEGIN_MIN || (v->slow && v->visible > first));
 }
 
+/* A client that has a checksum requests its file at once, from any node. Only the row of the new copy makes
+ * all nodes check its companions again. A large file cannot wait for that. */
+static bool awaits_row(const struct serve *s, const struct flight_view *v)
+{
+    const struct repo *proxy = serve_member(s);
+
+    if (!s->want.is_passed_on || !proxy || v->over || v->length >= LARGE_FILE_BYTES ||
+        v->visible >= LARGE_FILE_BYTES || s->sizes)
+        return false;
+    return s->refreshing || file_identify(&s->req->arena, proxy->type, s->want.path).belongs_to;
+}
+
 /* This begins the reply if the flight has got far enough, and says whether it did. */
 static bool serve_try_begin(struct serve *s, struct flight_view *v)
 {
-    if (s->candidates[s->at].is_unproven)
+    if (s->candidates[s->at].is_unproven || awaits_row(s, v))
         return false;
+    if (site_folder_redirect(s, v->final_url))
+        return true;
     if (s->resume.note.key && !s->resume.begins_again) /* Only the stored file can end the doubt. */
         return false;
     if (damaged_download_is_resumed(s->req, s->members.list[s->at].id, s->want.path))
@@ -292,7 +313,7 @@ static bool serve_try_begin(struct serve *s, struct flight_view *v)
         if (!flight_commits(&s->chase->follower, v))
             return false;
         plan = reply_plan_of(s, v); /* Another remote may have answered meanwhile. */
-        if (!plan.status)
+        if (!plan.status || site_is_for_others(s, v->accept))
             return false;
         serve_count(s);
     }
@@ -378,6 +399,8 @@ static void on_wake(struct follower *f)
     flight_record(s, &v);
     if (s->begun)
         serve_pump(s, &v);
+    else if (site_is_for_others(s, v.accept))
+        variant_request(s);
     else if (arriving_evaluate(s, &v, &refusal.why, &refusal.until_ms) != OK)
         serve_next(s, refusal);
     else if ((s->peeks || s->sizes) && !flight_failed_for_other(f, &v))

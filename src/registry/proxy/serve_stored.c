@@ -109,12 +109,14 @@ static enum stored copy_refresh(struct serve *s, const struct repo *proxy, struc
         entry->fresh_until_ms = TTL_FOREVER;
         return STORED_GOOD;
     }
+    int64_t companions_ms =
+        s->want.is_passed_on ? copy_follow_companions(s->worker, &s->req->arena, proxy, &s->want) : 0;
     const struct path_record record = path_record_read(s->worker, proxy, s->want.path, true);
     enum plan plan = c->refreshed ? PLAN_SERVE : proxy_plan(&record, &rules, clock_wall_ms());
     if (plan == PLAN_SERVE && record.is_stale)
         stale_answer_mark(s->req, proxy);
     else if (plan == PLAN_SERVE)
-        entry->fresh_until_ms = record.checked_ms + rules.ttl_ms;
+        entry->fresh_until_ms = clock_earlier(record.checked_ms + rules.ttl_ms, companions_ms);
     if (plan != PLAN_ASK)
         return plan == PLAN_NOT_FOUND ? STORED_NONE : STORED_GOOD;
     c->refreshed = s->refreshing = true;
@@ -295,7 +297,8 @@ static void member_record(struct http_request *req, const struct repo *member)
 }
 
 /* `fetched`: the request has waited for the file, so it is not a hit. False: the file has just gone. */
-static bool stored_send(struct serve *s, const struct repo *member, int64_t size, bool fetched)
+static bool stored_send(struct serve *s, const struct repo *member, const struct warm_entry *entry,
+                        bool fetched)
 {
     const struct get_otherwise otherwise = { on_lost, on_unreachable, s };
     const struct registry_as as = { s->want.content_type, NULL };
@@ -308,9 +311,12 @@ static bool stored_send(struct serve *s, const struct repo *member, int64_t size
         return true;
     }
     member_record(s->req, member);
+    if (site_folder_redirect(s, entry->url))
+        return true;
+    site_headers_set(s, entry->link, entry->accept);
     s->is_answered = true;
     struct visit *saving = proxy && !fetched ? saving_begin(s->req, member) : NULL;
-    if (wants_here(&s->want, size))
+    if (wants_here(&s->want, entry->row.size))
         sent = s->want.here(s->req, member);
     else
         sent = get_or_otherwise(s->req, member, s->want.path, !proxy && as.content_type ? &as : NULL,
@@ -332,20 +338,34 @@ void registry_note_inspected(struct registry *r, const struct repo *repo, const 
     warm_release(entry);
 }
 
+/* The member's file for this client. NOT_FOUND. */
+static enum err stored_get(struct serve *s, const struct repo *member, struct warm_entry **ret)
+{
+    enum err e = entry_get(s->worker->registry, member->id, s->want.path, ret);
+
+    if (e == OK ? !site_is_for_others(s, (*ret)->accept) : !site_has_variant(s, member))
+        return e;
+    if (e == OK)
+        warm_release(*ret);
+    site_variant_choose(s);
+    return entry_get(s->worker->registry, member->id, s->want.path, ret);
+}
+
 bool serve_stored(struct serve *s, const struct repo *member)
 {
     struct candidate *c = &s->candidates[s->at];
     struct warm_entry *entry;
 
-    if (entry_get(s->worker->registry, member->id, s->want.path, &entry) == OK) {
-        int64_t size = entry->row.size;
+    if (stored_get(s, member, &entry) == OK) {
         if (s->want.here_once && entry->inspected) {
             s->want.here = NULL;
             s->want.here_most = 0;
         }
         enum stored state = stored_check(s, member, entry);
+        bool answers =
+            state == STORED_WAITS || (state == STORED_GOOD && stored_send(s, member, entry, false));
         warm_release(entry);
-        if (state == STORED_WAITS || (state == STORED_GOOD && stored_send(s, member, size, false)))
+        if (answers)
             return true;
         if (state != STORED_GOOD && c->turn == TURN_OPEN)
             c->turn = TURN_OVER;
@@ -364,12 +384,12 @@ void serve_landed(struct serve *s)
     struct why why;
 
     chase_end(s);
-    if (proxy && entry_get(s->worker->registry, proxy->id, s->want.path, &entry) == OK) {
-        int64_t size = entry->row.size;
+    if (proxy && stored_get(s, proxy, &entry) == OK) {
         enum stored state =
             serve_claim(s, &entry->row.digests) ? copy_evaluate(s, proxy, entry, serve_landed) : STORED_NONE;
+        bool answers = state == STORED_WAITS || (state == STORED_GOOD && stored_send(s, proxy, entry, true));
         warm_release(entry);
-        if (state == STORED_WAITS || (state == STORED_GOOD && stored_send(s, proxy, size, true)))
+        if (answers)
             return;
         if (state != STORED_GOOD)
             s->candidates[s->at].turn = TURN_OVER;

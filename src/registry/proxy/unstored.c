@@ -47,6 +47,8 @@ static struct upstream_row origin_copy(struct arena *a, const struct upstream_ro
     return (struct upstream_row){ .remote = arena_strdup(a, origin->remote),
                                   .url = arena_strdup_or_null(a, origin->url),
                                   .last_modified = arena_strdup_or_null(a, origin->last_modified),
+                                  .link = arena_strdup_or_null(a, origin->link),
+                                  .accept = arena_strdup_or_null(a, origin->accept),
                                   .released_ms = origin->released_ms,
                                   .checked_ms = origin->checked_ms };
 }

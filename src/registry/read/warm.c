@@ -142,9 +142,9 @@ void entry_open(struct registry *r, struct warm_entry *e)
 static struct warm_entry *entry_pack(struct warm_entry *loaded, size_t *ret_size)
 {
     struct artifact_row *row = &loaded->row;
-    const char **const texts[] = { &loaded->path,      &loaded->url, &loaded->remote,
-                                   &row->content_type, &row->owner,  &row->name,
-                                   &row->version,      &row->store,  &row->key };
+    const char **const texts[] = { &loaded->path, &loaded->url,  &loaded->remote, &row->content_type,
+                                   &row->owner,   &row->name,    &row->version,   &row->store,
+                                   &row->key,     &loaded->link, &loaded->accept };
     const size_t count = sizeof texts / sizeof *texts;
 
     *ret_size = sizeof *loaded;
@@ -181,6 +181,8 @@ static enum err entry_load(struct meta_reader *reader, struct arena *a, struct w
         (void)upstream_row_get(reader, a, e->repo_id, e->path, &origin);
     e->url = origin.url;
     e->remote = origin.remote;
+    e->link = origin.link;
+    e->accept = origin.accept;
     e->released_ms = origin.released_ms;
     e->checked_ms = origin.checked_ms;
     if (!origin.last_modified || e->row.hidden ||

@@ -83,6 +83,8 @@ static void entry_move(struct record_cursor *c, struct warm_entry *e, bool *has_
     MEMBER_MOVE(c, e->has_tail);
     if (e->has_tail)
         MEMBER_MOVE(c, e->revision);
+    text_move(c, &e->link);
+    text_move(c, &e->accept);
     text_move(c, &e->remote);
     MEMBER_MOVE(c, *has_usual_url);
     if (!*has_usual_url)

@@ -12,13 +12,23 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
-enum { SEARCHES_KEPT = 1000, LIFETIME_SCHEMA = 63, TARGETS_SCHEMA = 69 };
+enum { SEARCHES_KEPT = 1000, LIFETIME_SCHEMA = 63, TARGETS_SCHEMA = 69, SITES_SCHEMA = 78 };
+enum { COMPANION_CANDIDATES_MAX = 64 };
+
+#define ROW_SELECT(site_columns)                                                                             \
+    "SELECT remote, url, etag, last_modified, released_ms, checked_ms, " site_columns                        \
+    " FROM upstream WHERE repo_id = ? AND path = ?"
+
+bool upstream_knows_sites(struct meta_reader *r)
+{
+    return meta_reader_schema(r) >= SITES_SCHEMA;
+}
 
 enum err upstream_row_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                           struct upstream_row *ret)
 {
-    struct sql *q = sql_read(r, "SELECT remote, url, etag, last_modified, released_ms, checked_ms "
-                                "FROM upstream WHERE repo_id = ? AND path = ?");
+    struct sql *q = upstream_knows_sites(r) ? sql_read(r, ROW_SELECT("link, accept, outdated_ms"))
+                                            : sql_read(r, ROW_SELECT("NULL, NULL, NULL"));
     bool found;
 
     sql_bind(q, "is", repo_id, path);
@@ -29,9 +39,44 @@ enum err upstream_row_get(struct meta_reader *r, struct arena *a, int64_t repo_i
         ret->last_modified = sql_str(q, 3, a);
         ret->released_ms = sql_int(q, 4);
         ret->checked_ms = sql_int(q, 5);
+        ret->link = sql_str(q, 6, a);
+        ret->accept = sql_str(q, 7, a);
+        ret->outdated_ms = sql_int(q, 8);
     }
     sql_end(q);
     return found ? OK : ERR_NOT_FOUND;
+}
+
+/* The file that a checksum or a signature describes, also the checksum of a signature. Otherwise `path`. */
+static const char *described_file(struct arena *a, const char *type, const char *path)
+{
+    for (const char *file; (file = file_identify(a, type, path).belongs_to) && strlen(file) < strlen(path);)
+        path = file;
+    return path;
+}
+
+const char **upstream_companions(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
+                                 const char *path)
+{
+    const char *file = described_file(a, type, path), **paths = NULL;
+    unsigned count = 0;
+    /* Endings begin with a letter, which leaves out "tool.1.2.3" and the like. */
+    struct sql *q = sql_read(r, "SELECT path FROM artifact WHERE repo_id = ?1 AND path = ?2 UNION ALL "
+                                "SELECT path FROM artifact WHERE repo_id = ?1 AND path > ?2 || '.a' "
+                                "AND path < ?2 || '.{' LIMIT ?3");
+
+    sql_bind(q, "isi", repo_id, file, (int64_t)COMPANION_CANDIDATES_MAX);
+    while (sql_row(q)) {
+        const char *other = sql_str(q, 0, a);
+        if (strcmp(other, path) == 0 || strcmp(described_file(a, type, other), file) != 0)
+            continue;
+        paths = arena_grow(a, paths, count, sizeof *paths);
+        paths[count++] = other;
+    }
+    sql_end(q);
+    paths = arena_grow(a, paths, count, sizeof *paths);
+    paths[count] = NULL;
+    return paths;
 }
 
 int64_t upstream_lifetime_get(struct meta_reader *r, int64_t repo_id, const char *path)
@@ -223,6 +268,28 @@ static bool is_purged_since(struct txn *t, const json_t *args)
     return is_purged;
 }
 
+static void companions_outdate(struct txn *t, int64_t repo_id, const char *type, const char *path)
+{
+    for (const char **other = upstream_companions(txn_reader(t), txn_arena(t), repo_id, type, path); *other;
+         other++)
+        check(!sql_do(t, "UPDATE upstream SET outdated_ms = ? WHERE repo_id = ? AND path = ?", "iis",
+                      txn_now(t), repo_id, *other));
+}
+
+/* `old_digest`: of the replaced copy, or NULL. */
+static void site_copy_note(struct txn *t, const json_t *args, const char *old_digest)
+{
+    const json_t *site = json_object_get(args, "site");
+    const char *path = arg_text(args, "path"), *type = arg_text(site, "type");
+    int64_t repo_id = arg_int(args, "repo_id", 0);
+
+    if (!type || sql_do(t, "UPDATE upstream SET link = ?, accept = ? WHERE repo_id = ? AND path = ?", "ssis",
+                        arg_text(site, "link"), arg_text(site, "accept"), repo_id, path) != OK)
+        return; /* Older schemas lack the columns. */
+    if (!old_digest || strcmp(old_digest, arg_text(args, "sha256")) != 0)
+        companions_outdate(t, repo_id, type, path);
+}
+
 enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *path = arg_text(args, "path"), *digest = arg_text(args, "sha256");
@@ -232,6 +299,8 @@ enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_resul
         return fail(why, ERR_CONFLICT, "the cache was purged while the file was being stored");
     if (path && digest && json_is_true(json_object_get(args, "keeps_earlier")))
         earlier_keep(t, arg_int(args, "repo_id", 0), path, digest);
+    const char *old_digest =
+        path && json_object_get(args, "site") ? copy_digest(t, arg_int(args, "repo_id", 0), path) : NULL;
     if ((e = op_artifact_put(t, args, ret_result, why)))
         return e;
     claim_end(t, args);
@@ -245,7 +314,10 @@ enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_resul
                       arg_int(args, "repo_id", 0), arg_text(args, "path")));
     if (strncmp(arg_text(args, "path"), CACHED_SEARCHES, strlen(CACHED_SEARCHES)) == 0)
         searches_trim(t, arg_int(args, "repo_id", 0), arg_text(args, "path"));
-    return row_put(t, args, why);
+    if ((e = row_put(t, args, why)))
+        return e;
+    site_copy_note(t, args, old_digest);
+    return OK;
 }
 
 static void file_relabel(struct txn *t, const json_t *args)

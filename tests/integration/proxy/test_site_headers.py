@@ -1,0 +1,246 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a file-proxy passes on (spelling, Accept and Link), files with checksums, and copies of folders."""
+
+import concurrent.futures
+import contextlib
+import hashlib
+import threading
+
+import pytest
+
+from pantera import wait_until
+from upstream import Upstream
+
+BYTES, JSON = "application/octet-stream", "application/json"
+RCLONE = {"User-Agent": "rclone/v1.73.3"}
+
+
+def get(bench, repo, path, accept=None, status=200):
+    response = bench.admin.repo("GET", f"/{repo}/{path}", None, {"Accept": accept} if accept else None)
+    assert response.status == status, response
+    return response
+
+
+def await_rows(bench, repo):
+    """A client has the last byte a moment before the copy has its row. A listing waits for that."""
+    return get(bench, repo, "?limit=100").body.decode().split()
+
+
+def echo(headers):
+    """Responds with the request's Accept header."""
+    return lambda handler: handler.answer(200, handler.headers["Accept"].encode(), headers)
+
+
+def group_of(bench, proxy):
+    return bench.repository("file-group", members=[bench.repository("file"), proxy])
+
+
+@pytest.mark.parametrize(
+    ("spelled", "sent"),
+    [
+        ("@std/demo/meta.json", "@std/demo/meta.json"),
+        ("%40std/a,b=c:d(1)%7e", "%40std/a,b=c:d(1)%7e"),
+        ("@std/", "@std/"),
+        ("tool-1.0+build;x", "tool-1.0%2Bbuild%3Bx"),
+        ('a"{b}%20c', "a%22%7Bb%7D%20c"),
+    ],
+)
+def test_upstream_sees_the_clients_spelling(bench, spelled, sent):
+    bench.up.files[sent] = b"content"
+    assert get(bench, group_of(bench, bench.proxy("file")), spelled).body == b"content"
+
+
+@pytest.mark.parametrize("path", ["assets/7", "assets/7?v=1", "assets/"])
+def test_each_accept_has_its_own_copy_if_the_response_varies(bench, path):
+    proxy = bench.proxy("file")
+    group, accepts = group_of(bench, proxy), [BYTES, "application/vnd.api+json", "*/*"]
+    bench.up.faults[path] = echo({"Vary": "Accept-Encoding, accept"})
+    for outage in (contextlib.nullcontext(), bench.up.refusing()):
+        with outage:
+            for accept in accepts:
+                response = get(bench, group, path, accept)
+                assert response.body.decode() == accept and "Accept" in response.headers["Vary"]
+            await_rows(bench, proxy)
+    assert bench.up.count(path) == len(accepts)
+
+
+def test_a_redirect_can_vary_too(bench):
+    def asset(handler):
+        if handler.headers["Accept"] == BYTES:
+            handler.answer(302, b"", {"Location": "/bucket/7", "Vary": "Accept"})
+        else:
+            handler.answer(200, b"{}", {"Vary": "Accept"})
+
+    proxy = bench.proxy("file")
+    bench.up.faults["assets/7"], bench.up.files["bucket/7"] = asset, b"program"
+    assert [get(bench, proxy, "assets/7", a).body for a in (BYTES, JSON, BYTES)] == [
+        b"program",
+        b"{}",
+        b"program",
+    ]
+
+
+def test_clients_share_a_response_that_does_not_vary(bench):
+    proxy = bench.proxy("file")
+    bench.up.faults["tool"] = echo({"Vary": "Accept-Encoding"})
+    assert {get(bench, proxy, "tool", accept).body for accept in (BYTES, JSON, None)} == {BYTES.encode()}
+    assert await_rows(bench, proxy) == ["tool"] and bench.up.count() == 1
+
+
+def test_a_browser_cannot_put_a_web_page_in_the_place_of_a_file(bench):
+    bench.up.faults["mod.ts"] = echo({})
+    assert get(bench, bench.proxy("file"), "mod.ts", "text/html,*/*;q=0.8").body == b"*/*"
+
+
+def test_a_variant_outlasts_the_first_copy_but_not_a_block(bench):
+    proxy = bench.proxy("file")
+    bench.up.faults["assets/8"] = echo({"Vary": "Accept"})
+    for accept in (JSON, BYTES):
+        get(bench, proxy, "assets/8", accept)
+    await_rows(bench, proxy)
+    bench.admin.must("DELETE", f"/repositories/{proxy}/cache?path=assets/8")
+    with bench.up.refusing():
+        assert get(bench, proxy, "assets/8", BYTES).body == BYTES.encode()
+    bench.block(format="file", package="assets/8", versions="*")
+    get(bench, proxy, "assets/8", BYTES, status=403)
+
+
+def test_a_copy_is_replaced_once_upstream_says_that_it_varies(bench):
+    proxy, headers = bench.proxy("file"), {"ETag": '"1"', "Cache-Control": "no-cache"}
+
+    def answer(handler):
+        status = 304 if "If-None-Match" in handler.headers else 200
+        handler.answer(status, handler.headers["Accept"].encode(), headers)
+
+    bench.up.faults["asset"] = answer
+    get(bench, proxy, "asset", JSON)
+    await_rows(bench, proxy)
+    headers["Vary"] = "Accept"
+    assert get(bench, proxy, "asset", BYTES).body == BYTES.encode()
+
+
+def test_simultaneous_clients_on_all_nodes_get_their_own_bytes_and_link(cluster):
+    accepts = [BYTES, JSON, "*/*", "image/png"]
+
+    def answer(handler):
+        accept = handler.headers["Accept"]
+        headers = {"Vary": "Accept", "Link": '<?page=2>; rel="next"'}
+        handler.answer(406 if accept == "image/png" else 200, accept.encode() * 20000, headers)
+
+    def download(node, path, accept):
+        return node.admin().repo("GET", f"/site/{path}", None, {"Accept": accept})
+
+    with contextlib.closing(Upstream()) as up, concurrent.futures.ThreadPoolExecutor(12) as pool:
+        config = {"type": "file-proxy", "storage": "default", "remotes": [{"url": up.url}]}
+        cluster.nodes[0].admin().must("PUT", "/repositories/site", {"repo": config})
+        up.every = answer
+        for path, first in (("a", BYTES), ("b", "image/png")):
+            up.gate = threading.Event()
+            pool.submit(download, cluster.nodes[0], path, first)
+            wait_until("the first request", lambda path=path: up.count(path))
+            asked = {(n, a): pool.submit(download, n, path, a) for n in cluster.nodes for a in accepts[:3]}
+            concurrent.futures.wait(asked.values(), timeout=0.5)  # They join the fetch that waits.
+            up.gate.set()
+            for (node, accept), future in asked.items():
+                response = future.result()
+                assert response.status == 200 and response.body == accept.encode() * 20000
+                assert response.headers["Link"].endswith(f':{node.port}/site/{path}?page=2>; rel="next"')
+
+
+def test_links_point_at_the_repository_that_the_client_uses(bench):
+    proxy = bench.proxy("file", "/api")
+    group, up = group_of(bench, proxy), bench.up
+    up.files.update({"api/releases": b"first", "api/repos/1/releases?page=2": b"second"})
+    up.headers["api/releases"] = {
+        "Link": f'<{up.url}/api/repos/1/releases?page=2>; rel="next"; title="a, <b>", <?page=9>; rel="last"',
+        "link": '</api2/docs>; rel="help", <#top>; rel="self"',
+    }
+    for repo in (group, group, proxy):
+        base = f"http://127.0.0.1:{bench.node.port}/{repo}"
+        assert get(bench, repo, "releases").headers["Link"] == (
+            f'<{base}/repos/1/releases?page=2>; rel="next"; title="a, <b>", '
+            f'<{base}/releases?page=9>; rel="last", <{up.url}/api2/docs>; rel="help"'
+        )
+        assert bench.follow(f"{base}/repos/1/releases?page=2").body == b"second"
+    assert up.count("api/releases") == 1
+
+
+def test_a_proxy_that_ignores_queries_links_to_no_next_page(bench):
+    bench.up.files["releases"], bench.up.headers["releases"] = b"first", {"Link": '<?page=2>; rel="next"'}
+    assert "Link" not in get(bench, bench.proxy("file", site_urls="ignore"), "releases").headers
+
+
+def test_an_unchanged_page_can_get_a_next_page(bench):
+    proxy, headers = bench.proxy("file"), {"ETag": '"1"', "Cache-Control": "no-cache"}
+    bench.up.faults["list"] = lambda h: h.answer(304 if "If-None-Match" in h.headers else 200, b"1", headers)
+    assert "Link" not in get(bench, proxy, "list").headers
+    await_rows(bench, proxy)
+    headers["Link"] = '<?page=2>; rel="next"'
+    assert "list?page=2" in get(bench, proxy, "list").headers["Link"]
+
+
+# --- a file and its companions ---
+
+FILE, SUM, SIGNATURE = "dist/stable.toml", "dist/stable.toml.sha256", "dist/stable.toml.sha256.asc"
+
+
+def release(up, text, expired=()):
+    digest = hashlib.sha256(text).hexdigest().encode()
+    files = {FILE: text, SUM: digest, SIGNATURE: b"signs " + digest}
+    up.files.update(files)
+    up.headers.update(
+        {path: {"Cache-Control": "no-cache" if path in expired else "max-age=9999"} for path in files}
+    )
+    return files
+
+
+@pytest.mark.parametrize("expired", [FILE, SUM, SIGNATURE])
+@pytest.mark.parametrize("order", [(FILE, SUM, SIGNATURE), (SIGNATURE, SUM, FILE)])
+def test_a_file_and_its_companions_expire_together(bench, expired, order):
+    proxy = bench.proxy("file")
+    for text in (b"1.10", b"1.11", b"1.12"):
+        files = release(bench.up, text, [expired])
+        assert {path: get(bench, proxy, path).body for path in order} == files
+        await_rows(bench, proxy)
+        for path in (*order, expired):  # The last check of the others lies before that of the expired one.
+            get(bench, proxy, path)
+
+
+def test_a_checksum_that_is_new_to_the_cache_gets_its_file(bench):
+    proxy = bench.proxy("file")
+    release(bench.up, b"1.10")
+    bench.up.files[FILE + ".gz"] = b"another file"
+    for path in (FILE, FILE + ".gz") * 2:
+        get(bench, proxy, path)
+        await_rows(bench, proxy)
+    files = release(bench.up, b"1.11")
+    assert [get(bench, proxy, path).body for path in (SUM, FILE)] == [files[SUM], files[FILE]]
+    for path in (SUM, FILE):
+        get(bench, proxy, path)
+    requests = bench.up.count()
+    for path in (SUM, FILE, FILE + ".gz") * 3:
+        get(bench, proxy, path)
+    assert bench.up.count() == requests and bench.up.count(FILE + ".gz") == 1
+
+
+# --- folders ---
+
+
+def test_only_a_client_that_copies_folders_is_redirected_and_gets_html(bench):
+    hosted = bench.repository("file")
+    bench.admin.put(f"/{hosted}/docs/a.txt", b"text")
+    moved = bench.admin.repo("HEAD", f"/{hosted}/docs", None, RCLONE)
+    assert (moved.status, moved.headers["Location"]) == (302, "./docs/")
+    assert b'href="./a.txt"' in bench.admin.repo("GET", f"/{hosted}/docs/", None, RCLONE).body
+    assert bench.admin.repo("HEAD", f"/{hosted}/missing", None, RCLONE).status == 404
+    assert [get(bench, hosted, path, "*/*").body for path in ("docs", "docs/")] == [b"docs/a.txt\n"] * 2
+
+
+def test_upstreams_redirect_to_a_folder_reaches_a_client_that_copies_folders(bench):
+    proxy = bench.proxy("file")
+    bench.up.faults.update({"docs": bench.up.redirect("/docs/"), "latest": bench.up.redirect("/docs/")})
+    bench.up.files["docs/"] = b"<html></html>"
+    for _ in ("fetched", "cached"):
+        assert bench.admin.repo("HEAD", f"/{proxy}/docs", None, RCLONE).headers["Location"] == "./docs/"
+        assert get(bench, proxy, "docs").body == b"<html></html>"
+    assert bench.admin.repo("HEAD", f"/{proxy}/latest", None, RCLONE).status == 200
