@@ -193,9 +193,10 @@ static void advisory_rule_advise(struct http_request *req, const json_t *repo)
 
 void advise_cooldown(struct http_request *req, const char *type, const json_t *rule)
 {
-    if (json_object_size(rule) && !json_is_false(json_object_get(rule, "enabled")) &&
-        !format_enforces(type, FORMAT_COOLDOWN))
-        reply_warn(req, "the cooldown does not apply to %s repositories, so they serve new files at once",
+    if (json_is_true(json_object_get(rule, "enabled")) && type_cooldown_is_opt_in(type))
+        reply_warn(req,
+                   "this does not turn on the cooldown of %s repositories; for each of them, run "
+                   "'pantera repo edit NAME --set cooldown.enabled=true'",
                    type);
 }
 
@@ -210,7 +211,6 @@ void advise_repository(struct http_request *req, const json_t *repo)
                    "apply` will fail with \"already exists\", and --prune will ignore this repository",
                    req->params[0]);
     advisory_rule_advise(req, repo);
-    advise_cooldown(req, json_get_text(repo, "type"), json_object_get(repo, "cooldown"));
     patterns_advise(req, repo, "deny_upstream", PATTERN_OF_GROUP);
     patterns_advise(req, repo, "only_upstream", PATTERN_OF_GROUP);
     patterns_advise(req, repo, "allow_upstream", PATTERN_OF_GROUP);
@@ -395,7 +395,4 @@ void advise_exemption(struct http_request *req, const char *repo, const char *pa
         stands_for_proxies |= repository_kind(*m) == REPO_PROXY;
     if (!type_is_proxy(type) && !stands_for_proxies)
         reply_warn(req, "'%s' is not a proxy, so it has no cooldown, and the exemption has no effect", repo);
-    else if (!type_has_cooldown(type))
-        reply_warn(req, "the cooldown does not apply to %s repositories, so the exemption has no effect",
-                   type);
 }

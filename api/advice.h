@@ -22,9 +22,9 @@ void advise_storage_change(struct http_request *req, const char *name, const cha
 void advise_block(struct http_request *req, const json_t *args);
 /* The names of the repositories that are exempt from a block, or NULL. */
 void advise_block_exempt(struct http_request *req, const json_t *exempt);
-/* `repo` is NULL for an exemption in all proxies. */
-/* `rule`: the cooldown settings of a repository or a type, or NULL. */
+/* `rule`: the cooldown settings of a repository type. */
 void advise_cooldown(struct http_request *req, const char *type, const json_t *rule);
+/* `repo` is NULL for an exemption in all proxies. */
 void advise_exemption(struct http_request *req, const char *repo, const char *package);
 /* Warns if `op` changes an object that comes from a file. Dialects need this, because no schema names the
  * objects of their routes (config_objects.c). */

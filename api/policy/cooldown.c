@@ -88,7 +88,7 @@ struct overview {
     const struct principal *principal;
     const json_t *config;
     json_t *repos;
-    json_t *not_covered; /* the names of proxies whose format has no cooldown */
+    json_t *not_covered; /* the names of proxies that would have to turn on their own cooldown */
 };
 
 static void overview_each(const struct repository_figures *f, void *arg)
@@ -97,11 +97,11 @@ static void overview_each(const struct repository_figures *f, void *arg)
     char age[32], frozen[32];
     if (!may_repo(o->principal, f->name, REPO_READ))
         return;
-    if (type_is_proxy(f->type) && !type_has_cooldown(f->type))
-        json_array_append_new(o->not_covered, json_string(f->name));
     json_t *own = json_loads(f->config, 0, NULL);
     struct cooldown_rule rule = cooldown_rule(o->config, f->type, own);
     json_decref(own);
+    if (!rule.enabled && type_is_proxy(f->type) && type_cooldown_is_opt_in(f->type))
+        json_array_append_new(o->not_covered, json_string(f->name));
     if (rule.enabled)
         json_array_append_new(o->repos,
                               json_pack("{s:s, s:s, s:s, s:I, s:s*}", "name", f->name, "type", f->type,

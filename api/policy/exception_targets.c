@@ -22,7 +22,7 @@ const struct repo *exception_group(struct http_request *req, const char *name)
 
 bool exception_needs_cooldown(struct http_request *req, const struct repo *repo, const json_t *args)
 {
-    return repository_kind(repo) == REPO_PROXY && type_has_cooldown(repo->type);
+    return repository_kind(repo) == REPO_PROXY;
 }
 
 /* An exception for one of our own packages must not reach its public namesake in a proxy. */

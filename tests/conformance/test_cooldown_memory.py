@@ -15,7 +15,7 @@ from upstream_story import REPLACING, DatingRelay, Story, shares_urls
 DEFAULT_CONDITION = "one node"
 HANG_SECONDS = 3.5  # A group waits two seconds before it turns to the next member.
 
-# Tags, revisions and commits have no successors, and generic files have no cooldown.
+# Tags, revisions, commits and generic files have no successors.
 KINDS = [kind for kind in FORMATS if kind.dated_by and kind.orders_versions]
 
 

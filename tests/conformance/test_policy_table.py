@@ -65,8 +65,7 @@ def test_blocks(place, kind):
 def test_cooldown(place, kind):
     is_declared, hosted = declares(place, kind, "cooldown"), published(place, kind)
     proxy = place.proxy(kind, hosted)
-    saved = change(place, proxy, cooldown={"duration": "7d"})
-    assert saved.status == 200 and (b"cooldown does not apply" in saved.body) != is_declared
+    assert change(place, proxy, cooldown={"duration": "7d"}).status == 200
     assert proxy_status(place, kind, hosted, proxy) == (403 if is_declared else 200)
     assert form_offers(place, f"{kind.name}-proxy", "cooldown.duration") == is_declared
     overview = place.admin.must("GET", "/cooldown/overview")

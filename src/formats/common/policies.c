@@ -35,8 +35,8 @@ bool format_enforces(const char *type, enum format_policy policy)
     if (!format)
         return false;
     switch (policy) {
-    case FORMAT_BLOCKS: return true;
-    case FORMAT_COOLDOWN: return type_has_cooldown(type);
+    case FORMAT_BLOCKS:
+    case FORMAT_COOLDOWN: return true;
     case FORMAT_ADVISORIES: return format_clients(format->name)->osv != NULL;
     case FORMAT_PULL_RULE: return has_hosted_setting(format, "pulls.refuse_from");
     case FORMAT_PROMOTION_RULE: return has_hosted_setting(format, "advisories.refuse_unknown_contents");
@@ -55,8 +55,6 @@ bool format_ignores_setting(const char *type, const char *key)
 {
     bool checks_promotions = !type_is_proxy(type) && format_enforces(type, FORMAT_PROMOTION_RULE);
 
-    if (is_in_section(key, "cooldown"))
-        return !format_enforces(type, FORMAT_COOLDOWN);
     if (is_in_section(key, "advisories"))
         return !format_enforces(type, FORMAT_ADVISORIES) && !checks_promotions;
     return false;

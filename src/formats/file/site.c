@@ -12,6 +12,7 @@
 #include "pantera/base/text.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/stage.h"
+#include "pantera/registry/verdict.h"
 #include "pantera/reply.h"
 #include "pantera/worker.h"
 #include "src/formats/common/listing.h"
@@ -165,7 +166,12 @@ static void folder_get(struct http_request *req, const struct repo *repo, const 
  * answer would be stored as the response to somebody's query. */
 static void cached_response_get(struct http_request *req, const struct repo *repo, const char *path)
 {
-    if (repository_kind(repo) != REPO_PROXY || !registry_get(req, repo, path, reply_fail))
+    struct why why;
+    enum err e = registry_edition_allowed(worker_of(req)->registry, repo, path, &why);
+
+    if (e != OK && !req->reach) /* Other callers must not learn whether the path exists. */
+        reply_fail(req, e, &why);
+    else if (e != OK || repository_kind(repo) != REPO_PROXY || !registry_get(req, repo, path, reply_fail))
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
 }
 

@@ -10,6 +10,7 @@
 #include "pantera/meta/policy/file_name.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/registry/copy.h"
+#include "src/registry/policy/edition.h"
 #include "src/registry/policy/source.h"
 
 /* --- digests and upstreams --- */
@@ -166,7 +167,8 @@ static enum err name_judge(struct policy_source *source, const struct repo *repo
         v, file->spares_descriptor ? file->path : NULL, subject.versions, clock_wall_ms());
     enum err err = OK;
 
-    if (!verdict.allowed && !file->is_hidden) { /* compose leaves out what an index must not name */
+    /* `compose` leaves out what an index must not name. A former edition is hidden too, but is no index. */
+    if (!verdict.allowed && (!file->is_hidden || repo_has_editions(repo))) {
         err = policy_refuse(why, v, subject.name, subject.versions, &verdict);
         *ret_until_ms = verdict.until_ms;
     }

@@ -503,7 +503,7 @@ static enum err stored_path_judge(struct registry *r, const struct repo *repo, c
         e = policy_enforce(r->worker, repo, &download, why, &until_ms);
     }
     warm_release(entry);
-    return e;
+    return e ? e : registry_edition_allowed(r, repo, path, why);
 }
 
 enum err registry_allowed(struct registry *r, const struct repo *repo, const char *path, struct why *why)

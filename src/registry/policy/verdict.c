@@ -3,6 +3,7 @@
  * own. It calls the checks that a download passes:
  *
  *   each file     file_blocks_check   blocks of versions, paths, digests and upstreams; advisories
+ *                 edition_verdict     the cooldown of a download site
  *   the version   policy_verdict_of   the cooldown, and decisions about it
  *   an image      pull_verdict_of     the pull rules */
 #include "pantera/registry/verdict.h"
@@ -20,6 +21,7 @@
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/repositories/settings.h"
+#include "src/registry/policy/edition.h"
 #include "src/registry/policy/source.h"
 
 enum { LONG_AGO_MS = 1 }; /* a release date that only a block can reject */
@@ -110,6 +112,22 @@ void cooldown_decide(struct registry *r, struct arena *a, const struct repo *rep
                         NULL);
 }
 
+static struct cooldown_verdict copy_age_verdict(struct stored_policy *p, struct arena *scratch,
+                                                const char *path)
+{
+    struct artifact_row row;
+
+    if (!editions_may_wait(p->repo) || artifact_get(p->source.reader, scratch, p->repo->id, path, &row) != OK)
+        return ALLOWED;
+    const struct edition edition = edition_of(p->source.reader, scratch, p->repo->id, path, &row);
+    struct policy_view *v = policy_source_view(&p->source, p->repo, edition.package, POLICY_RULES);
+    struct cooldown_verdict verdict = edition_verdict(v, &edition, clock_wall_ms());
+
+    verdict.reason = arena_strdup_or_null(p->arena, verdict.reason);
+    policy_view_release(v);
+    return verdict;
+}
+
 static struct cooldown_verdict file_verdict(struct stored_policy *p, struct arena *scratch,
                                             struct judged_file file)
 {
@@ -123,7 +141,7 @@ static struct cooldown_verdict file_verdict(struct stored_policy *p, struct aren
     file.final_url = origin.url;
     file.spares_descriptor = true;
     if (file_blocks_check(&p->source, p->repo, &file, &why, &until_ms, NULL) == OK)
-        return ALLOWED;
+        return copy_age_verdict(p, scratch, file.path);
     /* The view has the bare reason of most blocks, which is shorter than the download's message. */
     struct written subject =
         package_of_file(scratch, p->repo->type, file.path, (struct written){ file.name, file.version });
@@ -276,7 +294,7 @@ enum block_chance stored_package_block_chance(struct stored_policy *p, const cha
     /* The view does not know the digests of a proxy's manifests. */
     if (type_is_proxy(type) && *type_versions(type) && blocks_exist(r, BLOCK_DIGEST))
         return BLOCKS_NAMED;
-    if (upstream_may_be_blocked(p, package))
+    if (upstream_may_be_blocked(p, package) || editions_may_wait(p->repo))
         return BLOCKS_POSSIBLE;
     if (type_names_paths(type) &&
         (blocks_exist(r, type_family(p->arena, type)) || blocks_exist(r, BLOCK_DIGEST)))

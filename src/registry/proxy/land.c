@@ -369,7 +369,7 @@ void flight_unchanged(struct flight *f)
 
     path_note_checked(f->repo.id, f->order.file.path, false);
     if (!upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.file.path, &row) &&
-        (is_back || clock_wall_ms() - row.checked_ms > REFRESH_MS)) {
+        (is_back || row.outdated_ms > row.checked_ms || clock_wall_ms() - row.checked_ms > REFRESH_MS)) {
         p = calloc(1, sizeof *p);
         check(p != NULL);
         f->etag = row.etag;

@@ -8,6 +8,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/query_path.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/site.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/registry/stage.h"
@@ -106,7 +107,7 @@ int64_t copy_follow_companions(struct worker *w, struct arena *a, const struct r
         path_doubt(proxy->id, want->path, row.outdated_ms);
     if (!row.etag && !row.last_modified && copy.size >= LARGE_FILE_BYTES)
         return 0; /* Every check is a whole download, so only a change is worth one. */
-    for (const char **path = upstream_companions(w->reader, a, proxy->id, proxy->type, want->path); *path;
+    for (const char **path = site_companions(w->reader, a, proxy->id, proxy->type, want->path); *path;
          path++) {
         int64_t expiry_ms = companion_expiry_ms(w, a, proxy, *path);
         if (expiry_ms > now_ms)

@@ -170,6 +170,13 @@ void site_variant_choose(struct serve *s); /* The current member's turn must the
 bool site_folder_redirect(struct serve *s, const char *final_url);
 void site_headers_set(struct serve *s, const char *link, const char *accept);
 
+/* --- serve_edition.c --- */
+/* Replaces *entry, the proxy's copy, by a former edition if the policy demands that. False: the proxy has
+ * none to send, and any refusal is noted. */
+bool edition_choose(struct serve *s, const struct repo *proxy, struct warm_entry **entry);
+/* Whether the cooldown allows the file that is arriving, whatever its bytes turn out to be. */
+bool edition_is_surely_allowed(const struct serve *s, const struct flight_view *v);
+
 /* --- serve_twin.c --- */
 bool serve_twin(struct serve *s, const struct repo *proxy); /* true: the download goes on later */
 

@@ -298,6 +298,8 @@ static bool serve_try_begin(struct serve *s, struct flight_view *v)
         return false;
     if (site_folder_redirect(s, v->final_url))
         return true;
+    if (!edition_is_surely_allowed(s, v))
+        return false;
     if (s->resume.note.key && !s->resume.begins_again) /* Only the stored file can end the doubt. */
         return false;
     if (damaged_download_is_resumed(s->req, s->members.list[s->at].id, s->want.path))
@@ -313,7 +315,7 @@ static bool serve_try_begin(struct serve *s, struct flight_view *v)
         if (!flight_commits(&s->chase->follower, v))
             return false;
         plan = reply_plan_of(s, v); /* Another remote may have answered meanwhile. */
-        if (!plan.status || site_is_for_others(s, v->accept))
+        if (!plan.status || site_is_for_others(s, v->accept) || !edition_is_surely_allowed(s, v))
             return false;
         serve_count(s);
     }
@@ -363,12 +365,16 @@ static enum err arriving_evaluate(const struct serve *s, const struct flight_vie
 /* For a flight that fetches only the headers. */
 static void headers_await(struct serve *s, struct flight_view *v)
 {
+    static const struct why young = { "the upstream has the file, but it is in cooldown" };
+
     if (!v->over)
         return;
     if (v->outcome.err != OK)
         serve_failed(s, v);
     else if (s->sizes)
         serve_sized(s, v);
+    else if (!edition_is_surely_allowed(s, v))
+        serve_next(s, outcome_of(ERR_FORBIDDEN, &young));
     else
         serve_found(s);
 }

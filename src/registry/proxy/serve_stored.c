@@ -277,12 +277,15 @@ static enum stored hosted_check(struct serve *s, const struct repo *hosted, cons
     return serve_claim(s, &entry->row.digests) ? STORED_GOOD : STORED_NONE;
 }
 
-static enum stored stored_check(struct serve *s, const struct repo *member, struct warm_entry *entry)
+/* It may replace *entry by a former edition. */
+static enum stored stored_check(struct serve *s, const struct repo *member, struct warm_entry **entry)
 {
-    enum stored state =
-        repository_kind(member) == REPO_PROXY ? copy_check(s, member, entry) : hosted_check(s, member, entry);
+    enum stored state = repository_kind(member) == REPO_PROXY ? copy_check(s, member, *entry)
+                                                              : hosted_check(s, member, *entry);
 
-    return state == STORED_GOOD ? blocks_evaluate(s, member, entry) : state;
+    if (state == STORED_GOOD && !edition_choose(s, member, entry))
+        return STORED_BLOCKED;
+    return state == STORED_GOOD ? blocks_evaluate(s, member, *entry) : state;
 }
 
 /* --- sending --- */
@@ -319,7 +322,7 @@ static bool stored_send(struct serve *s, const struct repo *member, const struct
     if (wants_here(&s->want, entry->row.size))
         sent = s->want.here(s->req, member);
     else
-        sent = get_or_otherwise(s->req, member, s->want.path, !proxy && as.content_type ? &as : NULL,
+        sent = get_or_otherwise(s->req, member, entry->path, !proxy && as.content_type ? &as : NULL,
                                 is_last_try ? NULL : &otherwise, s->failed);
     if (!sent)
         saving_cancel(saving);
@@ -361,7 +364,7 @@ bool serve_stored(struct serve *s, const struct repo *member)
             s->want.here = NULL;
             s->want.here_most = 0;
         }
-        enum stored state = stored_check(s, member, entry);
+        enum stored state = stored_check(s, member, &entry);
         bool answers =
             state == STORED_WAITS || (state == STORED_GOOD && stored_send(s, member, entry, false));
         warm_release(entry);
@@ -387,6 +390,8 @@ void serve_landed(struct serve *s)
     if (proxy && stored_get(s, proxy, &entry) == OK) {
         enum stored state =
             serve_claim(s, &entry->row.digests) ? copy_evaluate(s, proxy, entry, serve_landed) : STORED_NONE;
+        if (state == STORED_GOOD && !edition_choose(s, proxy, &entry))
+            state = STORED_BLOCKED;
         bool answers = state == STORED_WAITS || (state == STORED_GOOD && stored_send(s, proxy, entry, true));
         warm_release(entry);
         if (answers)

@@ -9,11 +9,11 @@
 #include "pantera/meta/artifacts/served_manifest.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/artifacts/file_owner.h"
+#include "storage/meta/artifacts/copies.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
 enum { SEARCHES_KEPT = 1000, LIFETIME_SCHEMA = 63, TARGETS_SCHEMA = 69, SITES_SCHEMA = 78 };
-enum { COMPANION_CANDIDATES_MAX = 64 };
 
 #define ROW_SELECT(site_columns)                                                                             \
     "SELECT remote, url, etag, last_modified, released_ms, checked_ms, " site_columns                        \
@@ -27,8 +27,8 @@ bool upstream_knows_sites(struct meta_reader *r)
 enum err upstream_row_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                           struct upstream_row *ret)
 {
-    struct sql *q = upstream_knows_sites(r) ? sql_read(r, ROW_SELECT("link, accept, outdated_ms"))
-                                            : sql_read(r, ROW_SELECT("NULL, NULL, NULL"));
+    struct sql *q = upstream_knows_sites(r) ? sql_read(r, ROW_SELECT("link, accept, outdated_ms, seen_ms"))
+                                            : sql_read(r, ROW_SELECT("NULL, NULL, NULL, NULL"));
     bool found;
 
     sql_bind(q, "is", repo_id, path);
@@ -42,41 +42,10 @@ enum err upstream_row_get(struct meta_reader *r, struct arena *a, int64_t repo_i
         ret->link = sql_str(q, 6, a);
         ret->accept = sql_str(q, 7, a);
         ret->outdated_ms = sql_int(q, 8);
+        ret->seen_ms = sql_int(q, 9);
     }
     sql_end(q);
     return found ? OK : ERR_NOT_FOUND;
-}
-
-/* The file that a checksum or a signature describes, also the checksum of a signature. Otherwise `path`. */
-static const char *described_file(struct arena *a, const char *type, const char *path)
-{
-    for (const char *file; (file = file_identify(a, type, path).belongs_to) && strlen(file) < strlen(path);)
-        path = file;
-    return path;
-}
-
-const char **upstream_companions(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
-                                 const char *path)
-{
-    const char *file = described_file(a, type, path), **paths = NULL;
-    unsigned count = 0;
-    /* Endings begin with a letter, which leaves out "tool.1.2.3" and the like. */
-    struct sql *q = sql_read(r, "SELECT path FROM artifact WHERE repo_id = ?1 AND path = ?2 UNION ALL "
-                                "SELECT path FROM artifact WHERE repo_id = ?1 AND path > ?2 || '.a' "
-                                "AND path < ?2 || '.{' LIMIT ?3");
-
-    sql_bind(q, "isi", repo_id, file, (int64_t)COMPANION_CANDIDATES_MAX);
-    while (sql_row(q)) {
-        const char *other = sql_str(q, 0, a);
-        if (strcmp(other, path) == 0 || strcmp(described_file(a, type, other), file) != 0)
-            continue;
-        paths = arena_grow(a, paths, count, sizeof *paths);
-        paths[count++] = other;
-    }
-    sql_end(q);
-    paths = arena_grow(a, paths, count, sizeof *paths);
-    paths[count] = NULL;
-    return paths;
 }
 
 int64_t upstream_lifetime_get(struct meta_reader *r, int64_t repo_id, const char *path)
@@ -161,7 +130,7 @@ static void claim_end(struct txn *t, const json_t *args)
 }
 
 /* The origin goes with the bytes, because blocks of upstreams and the cooldown judge by it. */
-static void copy_duplicate(struct txn *t, int64_t repo_id, const char *from, const char *to)
+void copy_duplicate(struct txn *t, int64_t repo_id, const char *from, const char *to)
 {
     if (!path_duplicate(t, repo_id, from, to))
         return;
@@ -177,8 +146,7 @@ static void copy_duplicate(struct txn *t, int64_t repo_id, const char *from, con
                   "sis", to, repo_id, from));
 }
 
-/* The SHA-256 of a copy in hex. NULL: there is no copy. */
-static const char *copy_digest(struct txn *t, int64_t repo_id, const char *path)
+const char *copy_digest(struct txn *t, int64_t repo_id, const char *path)
 {
     struct sql *q = sql_txn(t, "SELECT lower(hex(b.sha256)) FROM artifact a JOIN blob b ON b.id = a.blob_id "
                                "WHERE a.repo_id = ? AND a.path = ?");
@@ -268,28 +236,6 @@ static bool is_purged_since(struct txn *t, const json_t *args)
     return is_purged;
 }
 
-static void companions_outdate(struct txn *t, int64_t repo_id, const char *type, const char *path)
-{
-    for (const char **other = upstream_companions(txn_reader(t), txn_arena(t), repo_id, type, path); *other;
-         other++)
-        check(!sql_do(t, "UPDATE upstream SET outdated_ms = ? WHERE repo_id = ? AND path = ?", "iis",
-                      txn_now(t), repo_id, *other));
-}
-
-/* `old_digest`: of the replaced copy, or NULL. */
-static void site_copy_note(struct txn *t, const json_t *args, const char *old_digest)
-{
-    const json_t *site = json_object_get(args, "site");
-    const char *path = arg_text(args, "path"), *type = arg_text(site, "type");
-    int64_t repo_id = arg_int(args, "repo_id", 0);
-
-    if (!type || sql_do(t, "UPDATE upstream SET link = ?, accept = ? WHERE repo_id = ? AND path = ?", "ssis",
-                        arg_text(site, "link"), arg_text(site, "accept"), repo_id, path) != OK)
-        return; /* Older schemas lack the columns. */
-    if (!old_digest || strcmp(old_digest, arg_text(args, "sha256")) != 0)
-        companions_outdate(t, repo_id, type, path);
-}
-
 enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *path = arg_text(args, "path"), *digest = arg_text(args, "sha256");
@@ -299,8 +245,7 @@ enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_resul
         return fail(why, ERR_CONFLICT, "the cache was purged while the file was being stored");
     if (path && digest && json_is_true(json_object_get(args, "keeps_earlier")))
         earlier_keep(t, arg_int(args, "repo_id", 0), path, digest);
-    const char *old_digest =
-        path && json_object_get(args, "site") ? copy_digest(t, arg_int(args, "repo_id", 0), path) : NULL;
+    const struct site_change *change = site_change_begin(t, args);
     if ((e = op_artifact_put(t, args, ret_result, why)))
         return e;
     claim_end(t, args);
@@ -316,7 +261,8 @@ enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_resul
         searches_trim(t, arg_int(args, "repo_id", 0), arg_text(args, "path"));
     if ((e = row_put(t, args, why)))
         return e;
-    site_copy_note(t, args, old_digest);
+    if (change)
+        site_change_end(t, args, change);
     return OK;
 }
 

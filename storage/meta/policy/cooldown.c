@@ -16,6 +16,7 @@
 #include "pantera/meta/policy/released.h"
 #include "pantera/meta/policy/third_party.h"
 #include "pantera/meta/repositories/settings.h"
+#include "storage/meta/artifacts/copies.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/policy/old_keys.h"
@@ -256,8 +257,7 @@ static bool block_review(struct txn *t, const struct reviewed_block *b, struct c
     return true;
 }
 
-/* A deleted repository has no cooldown. */
-static struct cooldown_rule rule_of_repository(struct txn *t, int64_t repo_id)
+struct cooldown_rule cooldown_rule_of(struct txn *t, int64_t repo_id)
 {
     struct arena *a = txn_arena(t);
     struct cooldown_rule rule = { .enabled = false };
@@ -290,7 +290,7 @@ static json_t *blocks_review(struct txn *t, int64_t first_id, int64_t last_id, c
              json_get_text(after, "version"), last_id);
     while (!is_spent && sql_row(q)) {
         if (sql_int(q, 0) != b.repo_id)
-            rule = rule_of_repository(t, sql_int(q, 0));
+            rule = cooldown_rule_of(t, sql_int(q, 0));
         b = (struct reviewed_block){ .repo_id = sql_int(q, 0),
                                      .key = sql_str(q, 1, a),
                                      .version = sql_str(q, 2, a),

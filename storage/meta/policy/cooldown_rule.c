@@ -164,8 +164,10 @@ struct cooldown_rule cooldown_rule(const json_t *config, const char *type, const
     struct cooldown_rule rule = type_rule(config, type);
     const json_t *own = json_object_get(json_object_get(repo_config, "repo"), "cooldown");
 
-    if (!type_is_proxy(type) || !type_has_cooldown(type))
+    if (!type_is_proxy(type))
         return (struct cooldown_rule){ .enabled = false, .age_ms = rule.age_ms };
+    if (type_cooldown_is_opt_in(type))
+        rule.enabled = false;
     /* A repository with its own duration or freeze wants cooldown. */
     if (age_read(json_string_value(json_object_get(own, "duration")), &rule.age_ms) ||
         json_is_string(json_object_get(own, "frozen_at")))

@@ -60,11 +60,11 @@ bool type_is_its_files(const char *type)
     return f && f->is_its_files;
 }
 
-bool type_has_cooldown(const char *type)
+bool type_cooldown_is_opt_in(const char *type)
 {
     const struct meta_format *f = type_rules(type);
 
-    return !f || !f->lacks_cooldown;
+    return f && f->cooldown_is_opt_in;
 }
 
 bool type_has_bare_tokens(const char *type)

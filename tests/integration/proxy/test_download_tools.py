@@ -8,6 +8,7 @@ import time
 import pytest
 
 from download_tools import GitHub, mise, programs, publish_jsr, publish_rust, run, rustup_stable
+from fake_clock import Clock, skip_days
 from format_bench import WEEK, Bench
 from own_network import own_network
 
@@ -16,11 +17,16 @@ LAST_YEAR = time.time() - 365 * 86400
 
 
 @pytest.fixture
-def site(make_node):
+def clock(tmp_path):
+    return Clock(tmp_path)
+
+
+@pytest.fixture
+def site(make_node, clock):
     """A bench in a network of its own, because these programs know public addresses."""
     programs()
     with own_network():
-        node = make_node()
+        node = make_node(env=clock.env)
         admin = node.admin()
         admin.put_role("anonymous", {"adapter_basic_permissions": {"*": ["read"]}})
         admin.must("POST", "/roles/anonymous/enable")
@@ -29,13 +35,16 @@ def site(make_node):
             yield bench
 
 
-def group_url(site, suffix=""):
-    members = [site.repository("file"), site.proxy("file", suffix, cooldown=WEEK)]
+def group_url(site, suffix="", **cooldown):
+    members = [site.repository("file"), site.proxy("file", suffix, cooldown={**WEEK, **cooldown})]
     return f"http://127.0.0.1:{site.node.port}/{site.repository('file-group', members=members)}"
 
 
 def test_mise_lists_every_release_and_installs_a_private_asset(site, tmp_path):
-    github, urls = GitHub(site.up, is_private=True), (group_url(site, "/api"), group_url(site, "/web"))
+    github, urls = (
+        GitHub(site.up, is_private=True),
+        (group_url(site, "/api", unknown="allow"), group_url(site, "/web")),
+    )
     versions = [f"1.{minor}.0" for minor in range(121)]
     for version in versions:
         github.publish(version, LAST_YEAR)
@@ -87,3 +96,31 @@ def test_rclone_copies_folders(site, tmp_path, slash):
     for repo in (hosted, group):
         assert rclone_copy(tmp_path / repo, f"{origin}/{repo}", f"docs{slash}") == ours
     assert rclone_copy(tmp_path / "site", f"{origin}/{group}", f"tools{slash}") == {"tool.txt": b"tool"}
+
+
+@pytest.mark.parametrize("cooldown_days", [3, 10])
+def test_a_month_of_weekly_releases(site, clock, tmp_path, cooldown_days):
+    """The list of releases has no date, so the proxy must have seen it one cooldown period before."""
+    duration, github, released = f"P{cooldown_days}D", GitHub(site.up), {}
+    api, web, rust = (group_url(site, suffix, duration=duration) for suffix in ("/api", "/web", ""))
+    github.publish("1.0.0", LAST_YEAR)
+    publish_rust(site.up, "1.0.0", LAST_YEAR)
+    assert rustup_stable(tmp_path / "daily", rust) == ("1.0.0", [])
+    for path in ("releases?per_page=100", "releases/latest"):
+        site.follow(f"{api}/repos/acme/tool/{path}")
+    first_day, mise_versions = cooldown_days, []
+    for day in range(first_day, first_day + 31):
+        skip_days(site.node, clock, day)
+        if day % 7 == 4:
+            version = f"1.{len(released) + 1}.0"
+            released[version] = day
+            github.publish(version, time.time() + (day - 0.5) * 86400)
+            publish_rust(site.up, version, time.time() + (day - 0.5) * 86400)
+        expected = ["1.0.0", *(v for v, on in released.items() if on <= day - cooldown_days)][-1]
+        assert rustup_stable(tmp_path / "daily", rust) == (expected, []), day
+        if day % 5 == 0:  # On other days, no client requests the manifest unless its checksum has changed.
+            assert rustup_stable(tmp_path / f"rustup-{day}", rust) == (expected, []), day
+        installed = mise(tmp_path / f"mise-{day}", api, web, "exec", "github:acme/tool@latest", "--", "tool")
+        assert installed == f"tool {expected}\n", day
+        mise_versions.append(expected)
+    assert len(set(mise_versions)) >= 4

@@ -9,8 +9,8 @@
  *          With `digest_folder`, both also store the copy there under its SHA-256. With `keeps_earlier`,
  *            artifact.cache keeps replaced bytes at EARLIER_COPIES + path, unless that exists. With
  *            `former_targets`, a text or null, it replaces what upstream_former_targets returns.
- *            With `site`: {type, link?, accept?}, it also stores these headers, and new bytes outdate the
- *            copy's companions.
+ *            With `site`: {type, link?, accept?}, it also stores these headers, and does what site.h
+ *            describes.
  *            With `purge_serial`, it fails with CONFLICT if the proxy has been purged since that was read.
  *          upstream.purge {repo_id, path, tree} → {deleted, more}: deletes the artifact and
  *            the row of `path`, with `tree` also everything below it ("": everything), and makes
@@ -34,15 +34,12 @@ struct upstream_row {
     const char *link;    /* upstream's Link header; a target that begins with '/' is a path of the proxy */
     const char *accept;  /* The response varies by Accept, and this one was sent. */
     int64_t outdated_ms; /* when one of its companions last got new bytes */
+    int64_t seen_ms;     /* when these bytes were first cached */
 };
 /* NOT_FOUND. */
 enum err upstream_row_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                           struct upstream_row *ret);
-bool upstream_knows_sites(struct meta_reader *r); /* False: the schema lacks the row's last three fields. */
-/* The paths of the proxy's other copies that must match this one: a file, its checksums and its signatures.
- * The list ends with NULL. */
-const char **upstream_companions(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
-                                 const char *path);
+bool upstream_knows_sites(struct meta_reader *r); /* False: the schema lacks the row's fields for sites. */
 /* How long the copy is fresh, as it was stored with it. -1: that is not known. */
 int64_t upstream_lifetime_get(struct meta_reader *r, int64_t repo_id, const char *path);
 /* Where the document's moving names pointed before; or NULL. Only the registry understands the text. */

@@ -109,7 +109,7 @@ struct meta_format {
     const char *versions;
     /* No document lists the files of a repository, so a deleted file is restored by its row alone. */
     bool is_its_files;
-    bool lacks_cooldown; /* Its proxies serve every file at once, whatever the settings say. */
+    bool cooldown_is_opt_in; /* Only a proxy's own settings turn its cooldown on. */
     /* Clients send a token without the word Bearer, so an upstream may accept only that form. */
     bool bare_tokens;
     /* The usual upstream answers 401 for an unknown name if it gets no credentials. */
@@ -134,7 +134,7 @@ bool type_exists(const char *type);
 bool types_fit(const char *type, const char *other); /* a group can have members of both */
 const char *type_versions(const char *type);         /* or "" */
 bool type_is_its_files(const char *type);
-bool type_has_cooldown(const char *type); /* of its format, so also true for a hosted type */
+bool type_cooldown_is_opt_in(const char *type);
 bool type_has_bare_tokens(const char *type);
 bool type_conceals_names(const char *type);
 bool type_avoids_redirects(const char *type);

@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Chooses the edition of a download site's file that a client gets under a cooldown: the latest one that the
+ * policy allows. A young edition is fetched and stored like any other, but not sent. Otherwise a file that
+ * changes more often than the cooldown lasts would never advance. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/base/query_path.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/site.h"
+#include "pantera/registry/stage.h"
+#include "pantera/reply/explain.h"
+#include "src/registry/policy/edition.h"
+#include "src/registry/proxy/lifetime.h"
+#include "src/registry/proxy/serve.h"
+
+/* --- companions --- */
+
+/* The request for a companion, whose path differs only in its ending. Path NULL: its URL is not known. */
+static struct file_want companion_want(const struct serve *s, const char *file, const char *companion)
+{
+    struct arena *a = &s->req->arena;
+    struct file_want want = s->want;
+    const char *query = want.url_path + strcspn(want.url_path, "?"), *ending = want.path + strlen(file);
+    const char *url = arena_strndup(a, want.url_path, (size_t)(query - want.url_path));
+
+    if (*ending)
+        url = text_without_suffix(a, url, ending);
+    want.path = url ? companion : NULL;
+    want.url_path = url ? arena_printf(a, "%s%s%s", url, companion + strlen(file), query) : NULL;
+    return want;
+}
+
+static void on_unheeded(struct follower *f)
+{
+    (void)f;
+}
+
+/* Does what a request for the file would, but nobody waits for it. */
+static void companion_fetch(const struct serve *s, const struct repo *proxy, const struct file_want *want)
+{
+    struct arena *a = &s->req->arena;
+    struct registry_stat copy;
+
+    if (!want->path)
+        return;
+    bool has_copy = registry_stat(s->worker->registry, a, proxy, want->path, &copy) == OK;
+    const struct path_rules rules = copy_rules(s->worker, a, proxy, want);
+    (void)copy_follow_companions(s->worker, a, proxy, want);
+    if (path_plan(s->worker, proxy, want->path, has_copy, &rules) != PLAN_ASK)
+        return;
+    const struct flight_order order = { .file = *want, .refresh = has_copy, .background = true };
+    struct follower *follower = calloc(1, sizeof *follower);
+    check(follower != NULL);
+    follower->wake = on_unheeded;
+    flight_join(s->worker, proxy, &order, follower);
+    flight_leave(follower);
+}
+
+/* A client that gets the old checksum does not ask for the file. When the new checksum leaves the cooldown,
+ * upstream may no longer have the file that it describes. */
+static void companions_fetch(const struct serve *s, const struct repo *proxy)
+{
+    struct arena *a = &s->req->arena;
+    const char *file = site_described_file(a, proxy->type, s->want.path);
+
+    if (strcmp(file, s->want.path) != 0) {
+        const struct file_want want = companion_want(s, file, file);
+        companion_fetch(s, proxy, &want);
+    }
+    for (const char **path = site_companions(s->worker->reader, a, proxy->id, proxy->type, s->want.path);
+         *path; path++) {
+        const struct file_want want = companion_want(s, file, *path);
+        if (strcmp(*path, file) != 0)
+            companion_fetch(s, proxy, &want);
+    }
+}
+
+/* --- the choice --- */
+
+/* A proxy keeps a release that the site has removed, but not one that was removed during its cooldown. */
+static bool is_withdrawn(const struct serve *s, const struct repo *proxy, const struct policy_view *v,
+                         const struct edition *edition, int64_t confirmed_ms)
+{
+    if (edition_verdict(v, edition, confirmed_ms).allowed)
+        return false;
+    const struct path_record record = path_record_read(s->worker, proxy, s->want.path, true);
+    return record.absence == ABSENCE_BY_404 || record.absent_ms > confirmed_ms;
+}
+
+static bool is_blocked(const struct serve *s, const struct repo *proxy, struct warm_entry *entry)
+{
+    int64_t until_ms = 0;
+    struct why why;
+
+    return entry_judge(s->worker->registry, proxy, entry, &why, &until_ms) != OK;
+}
+
+/* NULL: there is none. */
+static struct warm_entry *allowed_former_get(const struct serve *s, const struct repo *proxy,
+                                             const struct policy_view *v)
+{
+    struct registry *r = s->worker->registry;
+    struct arena *a = &s->req->arena;
+    struct warm_entry *entry;
+
+    for (const char **path = site_former_editions(s->worker->reader, a, proxy->id, s->want.path); *path;
+         path++) {
+        if (entry_get(r, proxy->id, *path, &entry) != OK)
+            continue;
+        const struct edition edition = edition_of_entry(r, a, entry);
+        if (edition_verdict(v, &edition, clock_wall_ms()).allowed && !is_blocked(s, proxy, entry) &&
+            !site_is_for_others(s, entry->accept))
+            return entry;
+        warm_release(entry);
+    }
+    return NULL;
+}
+
+static bool edition_choose_by(struct serve *s, const struct repo *proxy, const struct policy_view *v,
+                              struct warm_entry **entry)
+{
+    const struct edition latest = edition_of_entry(s->worker->registry, &s->req->arena, *entry);
+    const struct cooldown_verdict verdict = edition_verdict(v, &latest, clock_wall_ms());
+    bool is_gone = is_withdrawn(s, proxy, v, &latest, (*entry)->checked_ms);
+    bool has_block = is_blocked(s, proxy, *entry);
+    struct why why;
+
+    if (verdict.allowed && !is_gone && !has_block)
+        return true;
+    if (!is_gone && !has_block && !s->req->explanation) {
+        policy_record(s->worker, proxy, latest.package, latest.version, &verdict);
+        companions_fetch(s, proxy);
+    }
+    struct warm_entry *former = allowed_former_get(s, proxy, v);
+    if (former) {
+        explain(s->req, "policy", proxy->name, EXPLAIN_PASSED,
+                "holds back the latest content (%s), so clients get an earlier one", latest.version);
+        warm_release(*entry);
+        *entry = former;
+    } else if (!is_gone && !has_block) {
+        (void)policy_refuse(&why, v, latest.package, latest.version, &verdict);
+        serve_note_refusal(s, &why, verdict.until_ms);
+    }
+    return former || has_block; /* The block rejects the copy with its own reason. */
+}
+
+static struct policy_view *view_get(const struct serve *s, const struct repo *proxy)
+{
+    return policy_view_get(s->worker->registry, proxy, file_path_without_query(&s->req->arena, s->want.path));
+}
+
+bool edition_choose(struct serve *s, const struct repo *proxy, struct warm_entry **entry)
+{
+    if (!editions_may_wait(proxy))
+        return true;
+    struct policy_view *v = view_get(s, proxy);
+    bool has_one = !v->rule.enabled || edition_choose_by(s, proxy, v, entry);
+    policy_view_release(v);
+    return has_one;
+}
+
+bool edition_is_surely_allowed(const struct serve *s, const struct flight_view *v)
+{
+    const struct repo *proxy = serve_member(s);
+
+    if (!proxy || !editions_may_wait(proxy))
+        return true;
+    const struct edition arriving = { .version = "",
+                                      .released_ms = v->modified_ms,
+                                      .seen_ms = clock_wall_ms() };
+    struct policy_view *policy = view_get(s, proxy);
+    bool is_allowed = edition_verdict(policy, &arriving, arriving.seen_ms).allowed;
+    policy_view_release(policy);
+    return is_allowed;
+}
