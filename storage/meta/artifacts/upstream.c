@@ -13,7 +13,7 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
-enum { SEARCHES_KEPT = 1000, LIFETIME_SCHEMA = 63, TARGETS_SCHEMA = 69, SITES_SCHEMA = 78 };
+enum { SEARCHES_KEPT = 1000, LIFETIME_SCHEMA = 63, TARGETS_SCHEMA = 69, SITES_SCHEMA = 77 };
 
 #define ROW_SELECT(site_columns)                                                                             \
     "SELECT remote, url, etag, last_modified, released_ms, checked_ms, " site_columns                        \
