@@ -24,15 +24,14 @@ void hex_encode(const void *data, size_t size, char *ret)
     *ret = 0;
 }
 
+/* A table, because the processor cannot predict whether the next digit of a digest is a letter. */
 static int hex_value(char c)
 {
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F')
-        return c - 'A' + 10;
-    return -1;
+    static const unsigned char plus_one[256] = {
+        ['0'] = 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, ['A'] = 11, 12, 13, 14, 15, 16, ['a'] = 11, 12, 13, 14, 15, 16,
+    };
+
+    return plus_one[(unsigned char)c] - 1;
 }
 
 bool hex_decode(const char *text, size_t length, void *ret)

@@ -274,6 +274,38 @@ bool span_read(const char *data, size_t size, struct span *ret)
     return skip_blanks(from + length, end) == end;
 }
 
+/* `at` is the first key. Stops behind the closing brace. */
+static bool read_members(struct reader *r, struct span *ret_largest)
+{
+    do {
+        if (!read_key(r))
+            return false;
+        size_t length = read_first(r->at, (size_t)(r->end - r->at), SPAN_DEPTH - 1, NULL);
+        if (length > ret_largest->size)
+            *ret_largest = (struct span){ r->at, length };
+        r->at = skip_blanks(r->at + length, r->end);
+        if (!length || r->at == r->end)
+            return false;
+    } while (*r->at++ == ',');
+    return r->at[-1] == '}';
+}
+
+bool span_read_object(const char *data, size_t size, struct span_walk *ret)
+{
+    const char *end = data + size, *from = skip_blanks(data, end);
+    struct span largest = { 0 };
+
+    if (from == end || *from != '{')
+        return false;
+    struct reader r = { .at = skip_blanks(from + 1, end), .end = end };
+    if (r.at < end && *r.at == '}')
+        r.at++;
+    else if (!read_members(&r, &largest))
+        return false;
+    *ret = (struct span_walk){ from + 1, r.at, largest };
+    return skip_blanks(r.at, end) == end;
+}
+
 /* --- walks over validated text --- */
 
 /* `at` is the opening quote. */

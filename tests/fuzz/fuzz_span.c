@@ -53,6 +53,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     memcpy(text, data, size);
     good = span_read(text, size, &root);
+    check(span_read_object(text, size, &(struct span_walk){ 0 }) == (good && span_object(root)));
     tree = json_loadb(text, size, JSON_DECODE_ANY | JSON_ALLOW_NUL, &error);
     check(!tree || good);
     check(!good || tree || is_beyond(&error));

@@ -30,6 +30,9 @@ struct span_walk {
     struct span known; /* optional: a value of known size, not scanned again */
 };
 struct span_walk span_walk(struct span object);
+/* span_read and span_walk in one. The object's largest value is `known`, so the walk does not scan it again.
+ * False: the text is not a valid object. */
+bool span_read_object(const char *data, size_t size, struct span_walk *ret);
 bool span_next(struct span_walk *w, struct span *ret_key, struct span *ret_value);
 
 /* Walks the elements of an array that span_read has validated. Get `w` from span_items. */

@@ -7,11 +7,10 @@
 
 void json_fields_read(struct unknown_fields *u, const struct document_source *s, const char *const *known)
 {
-    struct span all;
+    struct span_walk w;
 
-    if (!span_read(s->data, s->size, &all))
+    if (!span_read_object(s->data, s->size, &w))
         return;
-    struct span_walk w = span_walk(all);
     for (struct span key, value; span_next(&w, &key, &value) && !budget_spent();)
         unknown_fields_add(u, known, arena_strndup(u->q->arena, key.at, key.size), value.at, value.size);
 }

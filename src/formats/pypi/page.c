@@ -22,11 +22,10 @@ static bool lists_files(struct span value)
 
 static bool open_json(struct page_text *p, const char *data, size_t size)
 {
-    struct span whole;
+    struct span_walk w;
 
-    if (!span_read(data, size, &whole))
+    if (!span_read_object(data, size, &w))
         return false;
-    struct span_walk w = span_walk(whole); /* Each lookup would pass over all files again. */
     for (struct span key, value; span_next(&w, &key, &value);) {
         if (span_is(key, "files"))
             p->files = value;

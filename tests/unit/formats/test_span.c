@@ -20,6 +20,7 @@ static bool reads(const char *text)
 
     memcpy(exact, text, n);
     good = span_read(exact, n, &s);
+    assert_int_equal(span_read_object(exact, n, &(struct span_walk){ 0 }), good && span_object(s));
     free(exact);
     return good;
 }
