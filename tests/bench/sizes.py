@@ -12,6 +12,7 @@ from deb_kit import small_deb
 from formats import Session, in_threads, put_repo
 from load import DIR, QUICK, say, wanted
 from pantera import Node, figure_of
+from pypi_kit import JSON
 from upstream import Upstream
 
 CLIENTS = 20
@@ -71,6 +72,16 @@ def size_npm(node, up):
     yield f"{name}, one more request", measure(node, "/group/big")
 
 
+def size_pypi(node, up):
+    put_group(node, "pypi", up, cooldown={"duration": "P7D"})
+    for count in 10_000 // SHARE, 100_000 // SHARE:
+        name = f"big{count}"
+        up.files[f"{name}/"] = text = large_indexes.project_page(name, count, up.url)
+        up.headers[f"{name}/"] = {"Content-Type": JSON}
+        label = f"pypi, {count} files, {len(text) // 10**6} MB, empty cache"
+        yield label, measure(node, f"/group/simple/{name}/?format={JSON}")
+
+
 def size_conda(node, up):
     text = large_indexes.repodata(930000 // SHARE)
     up.files["noarch/repodata.json.zst"] = zstd(text)
@@ -113,7 +124,7 @@ def size_maven(node, _):
 
 def sizes():
     result = {}
-    for part in (p for p in (size_npm, size_conda, size_deb, size_maven) if wanted(p.__name__)):
+    for part in (p for p in (size_npm, size_pypi, size_conda, size_deb, size_maven) if wanted(p.__name__)):
         node = Node(os.path.join(DIR, part.__name__), config={"log": {"access": False}}).start()
         up = Upstream()
         try:

@@ -4,6 +4,7 @@ better than real ones. Every hundredth entry was released an hour ago, the other
 
 import base64
 import hashlib
+import json
 import time
 
 YOUNG_EVERY = 100
@@ -98,3 +99,15 @@ def _chart_version(n):
 def helm_index(versions):
     """About 1 KB for each version."""
     return ("apiVersion: v1\nentries:\n" + "".join(map(_chart_version, range(versions)))).encode()
+
+
+def project_page(name, count, url):
+    """A page of the simple API with 20 wheels for each version, and all the fields that PyPI gives them."""
+    def entry(n):
+        file, digest = f"{name}-1.{n // 20}-cp3{n % 20}-none-any.whl", hashlib.sha256(b"%d" % n).hexdigest()
+        return {"filename": file, "url": f"{url}/packages/{digest[:2]}/{digest[2:4]}/{digest[4:]}/{file}",
+                "hashes": {"sha256": digest}, "core-metadata": {"sha256": digest}, "provenance": None,
+                "data-dist-info-metadata": {"sha256": digest}, "requires-python": ">=3.9", "size": n,
+                "upload-time": "2020-01-01T00:00:00.000000Z", "yanked": False}
+
+    return json.dumps({"name": name, "files": list(map(entry, range(count)))}).encode()

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
+#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,6 +22,7 @@
 #include <setjmp.h>
 #include <stdint.h>
 #include <cmocka.h>
+#include <openssl/evp.h>
 
 struct fx {
     struct loop loop;
@@ -178,6 +180,8 @@ static void blob_put_stores_what_was_written(void **state)
             assert_int_equal(p.digests.kinds, DIGEST_SHA256 | DIGEST_MD5);
             sha256(data, sizes[i], digest);
             assert_memory_equal(digest, p.digests.sha256, 32);
+            assert_true(EVP_Digest(data, sizes[i], digest, NULL, EVP_md5(), NULL));
+            assert_memory_equal(digest, p.digests.md5, 16);
             fx_expect_object(f, key, data, sizes[i]);
             free(data);
         }
