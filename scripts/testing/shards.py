@@ -58,7 +58,8 @@ SHARDS = {
 # repeats the tests in which real clients use a proxy or a group, without the pins (scripts/client-versions).
 NEWEST = "newest"
 NEWEST_FILES = ("test_setup_clients", "test_blocks_clients", "test_outage_drill", "test_format_conda_shards",
-                "test_format_npm_clients", "test_pypi_upstream_paths")
+                "test_format_npm_clients", "test_pypi_upstream_paths", "test_download_tools",
+                "test_build_cache_clients")
 
 
 def shard_of(path_parts: tuple[str, ...]) -> Shard:

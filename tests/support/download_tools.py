@@ -6,6 +6,7 @@ import hashlib
 import io
 import json
 import os
+import shutil
 import subprocess
 import tarfile
 import time
@@ -18,11 +19,12 @@ GITHUB_API, GITHUB = "https://api.github.com", "https://github.com"
 
 def programs():
     """Installs them, so call it while the network is there."""
-    wheels = script("python-clients", "downloaders")
+    rustup = shutil.which("rustup")
+    assert rustup, "these tests need rustup on the PATH"
     return {
         "mise": script("npm-install", "mise") + "/node_modules/@jdxcode/mise-linux-x64/bin/mise",
-        "rustup-init": f"{wheels}/rustup-init",
-        "deno": f"{wheels}/deno",
+        "rustup": rustup,
+        "deno": script("python-clients", "deno") + "/deno",
         "rclone": script("conda-install", "rclone", "rclone=1.73.3") + "/rclone",
     }
 
@@ -56,7 +58,7 @@ def rustup_stable(home, url):
     rustup, toolchain = home / "rustup", home / f".rustup/toolchains/stable-{TARGET}"
     if not rustup.exists():
         home.mkdir(exist_ok=True)
-        os.symlink(programs()["rustup-init"], rustup)  # The name decides what the program does.
+        os.symlink(programs()["rustup"], rustup)
     arguments = ["toolchain", "install", "stable", "--profile", "minimal", "--no-self-update"]
     _, said = run(home, rustup, *arguments, RUSTUP_DIST_SERVER=url, RUSTUP_UPDATE_ROOT=url)
     return run(home, toolchain / "bin/rustc")[0].split()[1], [s for s in said.splitlines() if "warn" in s]
