@@ -13,7 +13,6 @@
 #include "api/repositories/repositories.h"
 #include "pantera/meta/artifacts/import_label.h"
 #include "pantera/meta/repositories/settings.h"
-#include "pantera/meta/repositories/settings.h"
 #include "pantera/meta/search/property.h"
 #include "pantera/meta/artifacts/import.h"
 #include "pantera/base/clock.h"
