@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* PROPFIND, MKCOL and the DELETE of an empty folder (webdav.h).
+/* PROPFIND, MKCOL, COPY, MOVE and the DELETE of an empty folder (webdav.h).
  *
  * PROPFIND always returns the same properties, whichever ones its body requests. WebDAV has no pagination, so
  * the response is streamed, and each page of a folder is read when the previous one has been sent. */
@@ -12,6 +12,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/format/copy.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/folders.h"
 #include "pantera/registry/reach.h"
@@ -250,6 +251,83 @@ static void folder_delete(struct http_request *req, const struct repo *repo, con
         folder_forget(req, repo, folder, reply_changed);
 }
 
+/* --- COPY and MOVE --- */
+
+struct transfer { /* the request's memory */
+    struct repo_ref repo;
+    const char *moved_folder; /* or NULL */
+    bool replaces;
+};
+
+/* Returns the path that the Destination header names within this repository, or NULL. Its host is ignored,
+ * because a reverse proxy changes ours. */
+static const char *destination_of(struct http_request *req)
+{
+    const char *url = http_header(req, "destination");
+    const char *host = url && *url != '/' ? strstr(url, "://") : NULL;
+    const char *given = host ? strchr(host + strlen("://"), '/') : url;
+    const char *base = arena_printf(&req->arena, "%s/", href_of(req, ""));
+    char *path, *root;
+    struct why why;
+
+    if (!given || *given != '/' ||
+        path_normalise(&req->arena, given, strcspn(given, "?#"), &path, &why) != OK ||
+        path_normalise(&req->arena, base, strlen(base), &root, &why) != OK)
+        return NULL;
+    if (strncmp(path, root, strlen(root)) != 0 || !path[strlen(root)])
+        return NULL;
+    return without_slash(req, path + strlen(root));
+}
+
+static void on_transferred(struct http_request *req, enum err e, const struct why *why,
+                           const struct copy_result *result)
+{
+    const struct transfer *t = req->context;
+    const struct repo *repo = repo_ref_get(worker_of(req)->registry, &t->repo);
+
+    if (e != OK)
+        reply_fail(req, e, why);
+    else if (repo && t->moved_folder) /* Otherwise it would still be listed, if MKCOL has made it. */
+        folder_forget(req, repo, t->moved_folder, on_made);
+    else
+        http_reply(req, t->replaces ? 204 : 201, NULL, NULL, 0);
+}
+
+/* Unlike RFC 4918 §9.8.4, this never deletes a folder at the destination. */
+static void transfer(struct http_request *req, const struct repo *repo, const char *target)
+{
+    const char *name = arena_strdup(&req->arena, repo->name), *overwrite = http_header(req, "overwrite");
+    const struct copy_order order = { .from = name,
+                                      .to = name,
+                                      .path = without_slash(req, target),
+                                      .to_path = destination_of(req),
+                                      .move = strcmp(req->method_text, "MOVE") == 0 };
+    struct transfer *t = req->context = arena_alloc(&req->arena, sizeof *t);
+    struct registry_entry existing;
+
+    if (!order.to_path) {
+        reply_fail_text(req, ERR_BAD_REQUEST, "'Destination' must be a path in the same repository");
+        return;
+    }
+    bool exists = entry_find(req, repo, order.to_path, false, &existing);
+    bool is_folder = folder_has_files(req, repo, order.path);
+    *t = (struct transfer){ .repo = repo_ref_of(repo),
+                            .moved_folder = order.move && is_folder ? order.path : NULL,
+                            .replaces = exists };
+    if (exists && overwrite && strcmp(overwrite, "F") == 0)
+        reply_fail_text(req, ERR_PRECONDITION, "'%.200s' already exists", order.to_path);
+    else if (exists && folder_has_files(req, repo, order.to_path))
+        reply_fail_text(req, ERR_CONFLICT, "'%.200s' is a folder with files; delete them first",
+                        order.to_path);
+    else
+        format_copy(req, &order, on_transferred);
+}
+
+static bool has_method(const struct http_request *req, const char *name)
+{
+    return req->method == HTTP_M_OTHER && strcmp(req->method_text, name) == 0;
+}
+
 bool webdav_handle(struct http_request *req, const struct repo *repo, const char *path)
 {
     struct format_verb verbs[2] = { 0 };
@@ -258,10 +336,12 @@ bool webdav_handle(struct http_request *req, const struct repo *repo, const char
         return false;
     if (req->method == HTTP_M_DELETE && text_has_suffix(path, "/"))
         verbs[0] = (struct format_verb){ HTTP_M_DELETE, REPO_DELETE, folder_delete };
-    else if (req->method == HTTP_M_OTHER && strcmp(req->method_text, "PROPFIND") == 0)
+    else if (has_method(req, "PROPFIND"))
         verbs[0] = (struct format_verb){ HTTP_M_OTHER, REPO_READ, propfind };
-    else if (req->method == HTTP_M_OTHER && strcmp(req->method_text, "MKCOL") == 0)
+    else if (has_method(req, "MKCOL"))
         verbs[0] = (struct format_verb){ HTTP_M_OTHER, REPO_WRITE, mkcol };
+    else if (has_method(req, "COPY") || has_method(req, "MOVE"))
+        verbs[0] = (struct format_verb){ HTTP_M_OTHER, REPO_WRITE, transfer };
     else
         return false;
     format_dispatch(req, repo, path, verbs, reply_fail);

@@ -5,8 +5,8 @@
 
 #include "pantera/format.h"
 
-/* Handles PROPFIND, MKCOL and the DELETE of a folder, including their permissions. False: this is another
- * request, and nothing was sent. */
+/* Handles PROPFIND, MKCOL, COPY, MOVE and the DELETE of a folder, including their permissions. False: this is
+ * another request, and nothing was sent. */
 bool webdav_handle(struct http_request *req, const struct repo *repo, const char *path);
 
 #endif

@@ -203,13 +203,18 @@ def test_rclone_copies_both_ways(nodes, tmp_path):
     machine.run("mkdir from/empty; touch from/nothing")
     for name, node in (("up", nodes[0]), ("down", nodes[1])):
         url = f"http://127.0.0.1:{node.port}/files"
-        machine.run(f"rclone config create {name} webdav url={url} bearer_token=$TOKEN")
+        machine.run(f"rclone config create {name} webdav url={url} vendor=rclone bearer_token=$TOKEN")
 
     machine.run("rclone copy --retries 1 --create-empty-src-dirs from up:site")
     machine.run("rclone copy --retries 1 --create-empty-src-dirs down:site to; diff -r from to")
     machine.run("rm -r from/gone from/empty; rclone sync --retries 1 --create-empty-src-dirs from up:site")
     machine.run("rclone sync --retries 1 --create-empty-src-dirs down:site to; diff -r from to")
-    machine.env["RCLONE_DISABLE"] = "move,dirmove,copy,purge"
+    machine.write("from/deep/it's", os.urandom(10))  # The size stays the same.
+    machine.run("touch -d yesterday from/deep/* from/nothing")
+    machine.run("rclone sync --retries 1 from up:site --backup-dir up:old")
+    machine.run("rclone moveto --retries 1 up:old/nothing up:old/deep/large")
+    assert machine.run("rclone cat down:old/deep/large") == ""
+    machine.run("rclone delete --retries 1 up:old")
     machine.run("rclone move --retries 1 up:site up:moved; rclone check --download from down:moved")
-    machine.run("rclone purge --retries 1 up:moved")
+    machine.run("rclone delete --retries 1 up:moved")
     assert machine.run("rclone ls down:") == ""

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""PROPFIND, MKCOL and the deletion of folders in a hosted file repository."""
+"""PROPFIND, MKCOL, COPY, MOVE and the deletion of folders in a hosted file repository."""
 
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import quote, unquote
@@ -23,6 +23,10 @@ def find(client, path, depth="1"):
 
 def status(client, method, path):
     return client.repo(method, path, None, {"Depth": "0"}).status
+
+
+def transfer(client, method, path, destination, **headers):
+    return client.repo(method, path, None, {"Destination": destination, **headers}).status
 
 
 def test_names_stay_text(bench):
@@ -62,6 +66,32 @@ def test_empty_folders_are_made_and_deleted_but_files_are_never_deleted_with_the
     assert find(admin, f"{root}/a")[1:] == [(f"{root}/a/file", 1)]
 
 
+def test_files_and_folders_are_copied_and_moved_within_a_repository(bench):
+    admin, root, other = bench.admin, "/" + bench.repository("file"), "/" + bench.repository("file")
+    assert status(admin, "MKCOL", f"{root}/a/") == 201
+    admin.put(f"{root}/a/new", b"new!")
+    admin.put(f"{root}/a/old", b"old")
+    assert transfer(admin, "COPY", f"{root}/a/old", f"https://registry.test{root}/b/100%25%20old") == 201
+    assert transfer(admin, "MOVE", f"{root}/a/new", f"{root}/a/old", Overwrite="F") == 412
+    assert transfer(admin, "MOVE", f"{root}/a/new", f"{root}/a/old") == 204
+    assert transfer(admin, "MOVE", f"{root}/a/new", f"{root}/a/old") == 404
+    assert transfer(admin, "MOVE", f"{root}/a/", f"{root}/b/") == 409
+    for wrong in (f"{other}/c", f"{root}x/c", f"{root}/", f"{root}/..{other}/c", f"{root}/a/inside", "c", ""):
+        assert transfer(admin, "MOVE", f"{root}/a/", wrong) == 400, wrong
+    assert transfer(admin, "MOVE", f"{root}/a/", f"{root}/c/") == 201
+    assert find(admin, root)[1:] == [(f"{root}/b/", None), (f"{root}/c/", None)]
+    assert find(admin, f"{root}/b")[1:] == [(f"{root}/b/100% old", 3)]
+    assert admin.get(f"{root}/c/old").body == b"new!"
+
+
+def test_a_move_does_not_get_around_the_write_policy(bench):
+    admin, root = bench.admin, "/" + bench.repository("file", write_policy="once")
+    admin.put(f"{root}/release", b"final")
+    admin.put(f"{root}/other", b"other")
+    assert transfer(admin, "MOVE", f"{root}/other", f"{root}/release") == 409
+    assert admin.get(f"{root}/release").body == b"final"
+
+
 def test_the_usual_permissions_apply(bench):
     admin, repo = bench.admin, bench.repository("file")
     for path in ("teams/ours/file", "teams/theirs/file", "secret"):
@@ -82,8 +112,14 @@ def test_the_usual_permissions_apply(bench):
     assert status(team, "DELETE", f"/{repo}/teams/empty/") == 403
     assert [status(team, method, f"/{repo}/teams/ours/new/") for method in ("MKCOL", "DELETE")] == [201, 204]
 
+    ours, theirs = f"/{repo}/teams/ours/file", f"/{repo}/teams/theirs/file"
+    assert [transfer(team, "COPY", *paths) for paths in ((ours, theirs), (theirs, ours))] == [403, 403]
+    writer = user("uploader", {repo: ["read", "write"]})
+    assert [transfer(writer, method, ours, f"/{repo}/copy") for method in ("MOVE", "COPY")] == [403, 201]
+
     reader, methods = user("onlooker", {repo: ["read"]}), ("PROPFIND", "MKCOL", "DELETE")
     assert [status(reader, method, f"/{repo}/teams/empty/") for method in methods] == [207, 403, 403]
+    assert transfer(reader, "COPY", ours, f"/{repo}/another") == 403
     assert [status(Client(bench.node), method, f"/{repo}/teams/") for method in methods] == [401] * 3
 
 
