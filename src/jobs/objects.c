@@ -75,8 +75,8 @@ static void lose(struct copying *c, const struct object_record *r, const struct 
 
     place_key(&(struct place){ NULL, NULL }, r->id, key);
     if (object_is_only_cached(c->metadata, key)) {
-        log_info("jobs", "%s: skipping object %s, which the proxy can fetch again from its upstream: %s",
-                 c->job->kind, key, why->text);
+        log_info("jobs", "%s: skipping object %s, which can be fetched or built again: %s", c->job->kind, key,
+                 why->text);
         job_add(c->job, "left_to_upstream", 1);
         return;
     }

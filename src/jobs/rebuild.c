@@ -158,7 +158,7 @@ static enum err rebuild_users(struct job *j, const char *store, const struct bad
         const char *name = arena_printf(&a, "%s/%s", users[i].repo, users[i].path);
         json_int_t tried = json_integer_value(json_object_get(tries, name));
         bool done = false;
-        if (type_is_proxy(users[i].type) || tried == ATTEMPTS)
+        if (users[i].is_cache || tried == ATTEMPTS)
             continue;
         e = rebuild_user(j, &users[i], bad->sha256, &done, why);
         json_object_set_new(tries, name, json_integer(done ? tried + 1 : ATTEMPTS));

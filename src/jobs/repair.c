@@ -132,17 +132,17 @@ static const char *from_backup(struct repair *r, struct blob_store *to, const ch
     return NULL;
 }
 
-/* --- proxies --- */
+/* --- proxies and build caches --- */
 
-static const char *from_upstream(struct repair *r, const char *store, const struct bad_object *bad)
+static const char *from_origin(struct repair *r, const char *store, const struct bad_object *bad)
 {
     struct blob_user users[USERS];
     struct why why;
     char key[96];
     unsigned count = blob_users(r->job->worker.reader, &r->job->arena, store, bad->sha256, USERS, users);
 
-    if (!count || !type_is_proxy(users[0].type) || count == USERS)
-        return NULL; /* the first one is hosted, if any is */
+    if (!count || !users[0].is_cache || count == USERS)
+        return NULL; /* caches come last */
     snprintf(key, sizeof key, "blobs/%.2s/%s", bad->name, bad->name);
     for (unsigned i = 0; i < count; i++)
         if (job_propose(r->job, "artifact.delete",
@@ -150,7 +150,7 @@ static const char *from_upstream(struct repair *r, const char *store, const stru
                                   users[i].path, "key", key),
                         NULL, &why))
             return NULL;
-    return "the upstream, on the next request";
+    return type_is_proxy(users[0].type) ? "the upstream, on the next request" : "the next build";
 }
 
 enum err repair_object(struct repair *r, struct blob_store *to, const char *store,
@@ -160,7 +160,7 @@ enum err repair_object(struct repair *r, struct blob_store *to, const char *stor
 
     from = from ? from : from_backup(r, to, store, bad);
     if (!from && !bad->archived) /* An archived object may be the last copy. */
-        from = from_upstream(r, store, bad);
+        from = from_origin(r, store, bad);
     *ret_from = from;
     return job_step(r->job, why);
 }

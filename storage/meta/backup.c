@@ -144,9 +144,8 @@ bool storage_is_named(struct meta_reader *r, const char *name)
 
 bool object_is_only_cached(struct meta_reader *r, const char *key)
 {
-    struct sql *q =
-        sql_read(r, "SELECT min(r.type LIKE '%-proxy') FROM blob b JOIN artifact a ON a.blob_id = b.id "
-                    "JOIN repository r ON r.id = a.repo_id WHERE b.key = ?");
+    struct sql *q = sql_read(r, "SELECT min(" IS_CACHE ") FROM blob b JOIN artifact a ON a.blob_id = b.id "
+                                "JOIN repository r ON r.id = a.repo_id WHERE b.key = ?");
 
     sql_bind(q, "s", key);
     bool cached = sql_row(q) && sql_int(q, 0);

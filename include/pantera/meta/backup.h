@@ -29,7 +29,7 @@ const char *object_user(struct meta_reader *r, struct arena *a, const char *key)
 /* The same for all files with that object, as a new array. */
 json_t *object_users(struct meta_reader *r, const char *key);
 bool storage_is_named(struct meta_reader *r, const char *name); /* by a repository */
-/* Do only proxies have files with that object? They fetch a missing one again. */
+/* Do only proxies and build caches have files with that object? It can be fetched or built again. */
 bool object_is_only_cached(struct meta_reader *r, const char *key);
 /* Is the object only there because of the default period of `keep_deleted`? Then nobody has asked to keep it,
  * and its loss is no failure. */

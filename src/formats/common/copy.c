@@ -7,6 +7,7 @@
 
 #include "pantera/format.h"
 #include "pantera/format/inventory.h"
+#include "pantera/meta/repositories/settings.h"
 #include "pantera/registry/parts.h"
 
 static enum err repo_permitted(struct http_request *req, const char *name, enum repo_action action,
@@ -86,6 +87,11 @@ void format_copy(struct http_request *req, const struct copy_order *order, copy_
     if (!e && !types_fit(from->type, to->type))
         e = fail_input(&why, from->name, "'%.80s' is a %.20s repository, but '%.80s' is a %.20s repository",
                        from->name, from->type, to->name, to->type);
+    if (!e && order->move && to->settings->build_cache && !from->settings->build_cache)
+        e = fail(&why, ERR_CONFLICT,
+                 "'%.80s' is a build cache, which deletes files when it is full; copy the files instead of "
+                 "moving them",
+                 to->name);
     if (!e)
         e = order_check(order, format_find(from->format), &why);
     if (e) {

@@ -7,6 +7,7 @@
 
 #include "pantera/base/text.h"
 #include "pantera/http/agent.h"
+#include "pantera/meta/repositories/settings.h"
 
 /* A client repeats its conditions at the bucket, where the object has another ETag and date. A browser would
  * save the file under the object's random name. */
@@ -40,6 +41,8 @@ bool redirect_is_wanted(struct http_request *req, const struct repo *repo, const
     struct store *store;
 
     if (cluster_is_remote(worker_of(req)->cluster)) /* Its cache is closer to the client than the bucket. */
+        return false;
+    if (repo->settings->build_cache) /* Bazel does not follow redirects. */
         return false;
     if (entry->row.size < BLOB_REDIRECT_BYTES_LEAST || entry->unstored ||
         store_ref(r, entry->row.store, &store, NULL) != OK)

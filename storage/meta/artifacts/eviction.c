@@ -9,7 +9,6 @@
 #include "storage/meta/ops.h"
 
 #define COPIES "artifact a LEFT JOIN download d ON d.repo_id = a.repo_id AND d.path = a.path"
-#define IS_CACHE "(r.type LIKE '%-proxy' OR " IS_BUILD_CACHE("r") ")"
 #define USED_MS "max(a.modified_ms, coalesce(d.used_ms, d.day * 86400000, 0))"
 
 struct cache_size *cache_sizes(struct meta_reader *r, struct arena *a, unsigned *ret_count)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "pantera/meta/artifacts/blob.h"
+#include "pantera/meta/artifacts/build_cache.h"
 #include "storage/meta/sql.h"
 
 #define IN_FOLDER " WHERE key >= ?1 AND key < ?2"
@@ -40,10 +41,10 @@ void object_facts(struct meta_reader *r, struct arena *a, const char *folder, st
 unsigned blob_users(struct meta_reader *r, struct arena *a, const char *store, const unsigned char sha256[32],
                     unsigned limit, struct blob_user *ret)
 {
-    struct sql *q =
-        sql_read(r, "SELECT r.id, r.name, r.type, a.path FROM blob b JOIN artifact a ON a.blob_id = b.id "
-                    "JOIN repository r ON r.id = a.repo_id WHERE b.store = ? AND b.sha256 = ? "
-                    "ORDER BY r.type LIKE '%-proxy' LIMIT ?");
+    struct sql *q = sql_read(r, "SELECT r.id, r.name, r.type, a.path, " IS_CACHE " AS is_cache FROM blob b "
+                                "JOIN artifact a ON a.blob_id = b.id "
+                                "JOIN repository r ON r.id = a.repo_id WHERE b.store = ? AND b.sha256 = ? "
+                                "ORDER BY is_cache LIMIT ?");
     unsigned n = 0;
 
     sql_bind(q, "sbi", store, (const void *)sha256, (size_t)32, (int64_t)limit);
@@ -51,6 +52,7 @@ unsigned blob_users(struct meta_reader *r, struct arena *a, const char *store, c
         ret[n].repo_id = sql_int(q, 0);
         ret[n].repo = sql_str(q, 1, a);
         ret[n].type = sql_str(q, 2, a);
+        ret[n].is_cache = sql_int(q, 4) != 0;
         ret[n++].path = sql_str(q, 3, a);
     }
     sql_end(q);

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A storage answers large downloads with links into its bucket, after rights and policy."""
 import base64
+import hashlib
 import os
 import urllib.error
 import urllib.request
@@ -66,6 +67,14 @@ def test_a_layer_is_redirected(admin, repo):
     name = repo("docker", redirect={"min-size": MIB})
     digest = push_blob(admin, f"{name}/app", LARGE.encode())["digest"]
     assert follow(admin.repo("GET", f"/v2/{name}/app/blobs/{digest}")) == LARGE.encode()
+
+
+def test_a_build_cache_never_redirects(admin, repo):
+    name, data = repo("file", redirect={"min-size": MIB}), LARGE.encode()
+    admin.must("PATCH", f"/repositories/{name}", {"repo": {"build_cache": True, "quota": "1GB"}})
+    path = f"/{name}/cas/{hashlib.sha256(data).hexdigest()}"  # as Bazel names its files
+    admin.put(path, data)
+    assert admin.repo("GET", path).status == 200
 
 
 def test_what_the_node_answers_itself(admin, repo):

@@ -39,10 +39,11 @@ struct object_fact {
 };
 void object_facts(struct meta_reader *r, struct arena *a, const char *folder, struct object_fact **ret,
                   size_t *ret_count);
-/* The artifacts that consist of an object: at most `limit`, those of proxies last. */
+/* The artifacts that consist of an object: at most `limit`, those of caches last. */
 struct blob_user {
     int64_t repo_id;
     const char *repo, *type, *path;
+    bool is_cache; /* a proxy or a build cache */
 };
 unsigned blob_users(struct meta_reader *r, struct arena *a, const char *store, const unsigned char sha256[32],
                     unsigned limit, struct blob_user *ret);

@@ -15,6 +15,8 @@
 
 /* A condition on a row of `repository`. */
 #define IS_BUILD_CACHE(row) "(" row ".config ->> '$.repo.build_cache' IS 1)"
+/* The files of the repository `r` can be fetched or built again. */
+#define IS_CACHE "(r.type LIKE '%-proxy' OR " IS_BUILD_CACHE("r") ")"
 
 bool repository_is_build_cache(struct meta_reader *r, int64_t repo_id);
 /* The rules between the keys of a repository, {"type": ...}. */

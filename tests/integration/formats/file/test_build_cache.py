@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from backup_site import objects
 from backups import back_up, folder_storage
 from pantera import PASSWORD, Client, wait_until
 from workstation import Workstation
@@ -230,6 +231,40 @@ def test_a_file_that_is_moved_out_of_a_cache_is_an_ordinary_one(bench, tmp_path)
     assert "rescued.zip" in machine.run(f"pantera file list {plain}")
 
 
+def test_a_real_file_can_be_copied_into_a_cache_but_not_moved(bench, tmp_path):
+    cache, plain = bench.repository("file", build_cache=True, quota=99), bench.repository("file")
+    bench.admin.put(f"/{plain}/release.zip", b"precious")
+    machine = signed_in(bench.node, tmp_path)
+    assert "copy the files instead" in machine.run(f"pantera file move {plain} release.zip {cache}", 1)
+    machine.run(f"pantera file copy {plain} release.zip {cache}")
+    machine.run(f"pantera file move {cache} release.zip {cache} renamed.zip")
+    assert bench.admin.get(f"/{plain}/release.zip").body == b"precious"
+
+
+def test_a_missing_entry_is_no_loss_unless_a_real_file_shares_it(make_node, tmp_path):
+    node = make_node()
+    admin, machine = node.admin(), signed_in(node, tmp_path / "home")
+    create_cache(admin, 99)
+
+    def lose(data):
+        for path in objects(node.data, data):
+            path.unlink()
+
+    admin.put("/cache/entry", b"built again at will")
+    lose(b"built again at will")
+    folder_storage(admin, tmp_path)
+    machine.run("pantera backup create backups")
+    machine.run("pantera check --repair")
+    assert query(node, "SELECT path FROM artifact") == []
+
+    for path in ("/cache/entry", "/files/release.zip"):
+        admin.put(path, b"precious")
+    lose(b"precious")
+    assert "files/release.zip" in machine.run("pantera backup create backups", 1)
+    machine.run("pantera check --repair", 1)
+    assert ("release.zip",) in query(node, "SELECT path FROM artifact")
+
+
 def test_only_a_cache_answers_the_probes_of_nix_and_turborepo(bench):
     admin, cache, plain = (
         bench.admin,
@@ -252,6 +287,7 @@ def test_setup_writes_a_read_only_configuration_unless_it_is_for_publishing(benc
         assert rc.read_text().splitlines() == [
             "build --jobs=2",
             f"build --remote_cache=http://127.0.0.1:{bench.node.port}/{cache}",
+            "build --remote_download_outputs=all",
             f"build --remote_upload_local_results={uploads}",
         ]
     reader = Client(bench.node, token=machine.path("~/.netrc").read_text().split()[-1])
