@@ -83,8 +83,6 @@ bool policy_knows_files(const struct policy_view *v, const char *version);
  * others are checked when a client downloads them. Pure. */
 struct policy_verdict_of policy_known(const struct policy_view *v, const char *version,
                                       const struct digest_values *listed);
-/* False: the policy of a catalog allows every version of the package, whatever its date. Pure. */
-bool policy_applies_to(const struct policy_view *v, const char *package);
 
 /* --- policy for container images, which have a tag and a digest --- */
 

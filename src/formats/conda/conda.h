@@ -131,9 +131,9 @@ const char *conda_url(struct arena *a, const char *base, const char *file);
 unsigned conda_shard_parts(const struct document_source *s, const struct document *d, struct arena *a,
                            struct document *ret, unsigned room); /* for document_kind.parts */
 /* Appends the text. `s`: upstream's list of shards, with those parts. The other keys of the shards are added
- * to `left_out`, as repodata_reader.unknown has them. */
+ * to `left_out`, as repodata_reader.unknown has them, and the packages without a shard to `missing`. */
 enum err conda_shards_join(const struct document_source *s, struct arena *a, struct buf *ret,
-                           json_t *left_out, struct why *why);
+                           json_t *left_out, json_t *missing, struct why *why);
 
 /* unknown.c: decides which keys of an upstream's index are passed on. Pure. */
 enum conda_passing {

@@ -12,7 +12,8 @@
 struct listed {
     struct shard_reader reader;
     unsigned count;
-    const char *digests[DOCUMENT_PARTS]; /* of the first shards, in hex */
+    const char *packages[DOCUMENT_PARTS]; /* of the first shards */
+    const char *digests[DOCUMENT_PARTS];  /* in hex */
 };
 
 static void digest_note(struct shard_reader *r, const char *package, const unsigned char digest[32])
@@ -20,10 +21,11 @@ static void digest_note(struct shard_reader *r, const char *package, const unsig
     struct listed *listed = container_of(r, struct listed, reader);
     char hex[65];
 
-    (void)package;
     hex_encode(digest, 32, hex);
-    if (listed->count < DOCUMENT_PARTS)
+    if (listed->count < DOCUMENT_PARTS) {
+        listed->packages[listed->count] = arena_strdup(r->arena, package);
         listed->digests[listed->count] = arena_strdup(r->arena, hex);
+    }
     listed->count++;
 }
 
@@ -36,8 +38,10 @@ unsigned conda_shard_parts(const struct document_source *s, const struct documen
         return 0; /* conda_shards_join reports it. */
     const char *base = conda_url(a, listed.reader.shards_base ? listed.reader.shards_base : "./shards/", "");
     const char *url = url_resolve(a, s->url ? s->url : "", *base ? base : "./");
-    for (unsigned i = 0; i < listed.count; i++)
+    for (unsigned i = 0; i < listed.count; i++) {
         conda_shard_document(a, conda_folder_of(a, d->path), url, listed.digests[i], &ret[i]);
+        ret[i].optional = true;
+    }
     return listed.count;
 }
 
@@ -127,7 +131,7 @@ static enum err join_write(const struct join *join, struct buf *ret)
 }
 
 enum err conda_shards_join(const struct document_source *s, struct arena *a, struct buf *ret,
-                           json_t *left_out, struct why *why)
+                           json_t *left_out, json_t *missing, struct why *why)
 {
     struct listed listed = { .reader = { .each = digest_note, .arena = a } };
     struct join join = { .arena = a, .left_out = left_out };
@@ -141,7 +145,10 @@ enum err conda_shards_join(const struct document_source *s, struct arena *a, str
     for (unsigned i = 0; i < CONDA_MAP_COUNT; i++)
         buf_init(&join.maps[i], ret->limit);
     for (unsigned i = 0; !e && i < s->part_count; i++)
-        e = shard_read(&join, &s->parts[i], why);
+        if (s->parts[i].is_absent)
+            json_object_set_new(missing, listed.packages[i], json_true());
+        else
+            e = shard_read(&join, &s->parts[i], why);
     if (!e && join_write(&join, ret))
         e = fail(why, ERR_UPSTREAM,
                  "the shards of '%.60s' exceed %zu MiB; use a mirror that has repodata.json", s->repo,

@@ -19,6 +19,7 @@ struct member {
     const struct document_source *source;
     struct buf lines;                /* hosted: its entries; an upstream with only shards: their join */
     struct document_source joined;   /* that join as a source */
+    json_t *missing;                 /* its keys: the packages whose shards that upstream lacks */
     struct repodata_reader upstream; /* unless it is hosted */
 };
 
@@ -105,12 +106,25 @@ static void hosted_take(struct merge *m, const char *line, const char *map)
     }
 }
 
+/* A package without its shard still belongs to the member, so no later member's namesake replaces it. */
+static void missing_take(struct merge *m, json_t *missing)
+{
+    const char *package;
+    json_t *unused;
+
+    json_object_foreach (missing, package, unused)
+        if (is_taken(m, package) && !m->from->reach)
+            package_left_out(m->q, m->answer, package);
+    json_object_clear(missing);
+}
+
 static void member_take(struct merge *m, int number, const struct conda_map *map)
 {
     struct member *member = &m->members[number];
 
     m->source = number;
     m->from = member->source;
+    missing_take(m, member->missing);
     if (m->from->proxied)
         upstream_take(m, &member->upstream, map);
     else if (!map->is_in_v3)
@@ -126,7 +140,8 @@ static enum err upstream_open(struct member *member, struct arena *a, struct why
     enum err e = OK;
 
     if (s->kind == &sharded_kind) {
-        e = conda_shards_join(s, a, &member->lines, unknown, why);
+        member->missing = json_in(a, json_object());
+        e = conda_shards_join(s, a, &member->lines, unknown, member->missing, why);
         member->joined = (struct document_source){ .repo = s->repo,
                                                    .data = e ? "" : member->lines.data,
                                                    .size = e ? 0 : member->lines.length };

@@ -125,7 +125,6 @@ struct merge {
     json_t *hosted; /* conda_hosted_names */
     json_t *seen;   /* packages, and other keys after a slash */
     const struct document_source *from;
-    bool is_under_policy;
     struct pairs shards, info, others;
 };
 
@@ -134,10 +133,9 @@ static void merge_each(struct shard_reader *r, const char *package, const unsign
 {
     struct merge *m = container_of(r, struct merge, reader);
 
-    if (m->is_under_policy || json_object_get(m->seen, package) ||
+    if (json_object_get(m->seen, package) ||
         !name_rules_allow(m->q->variant, m->from, package, json_object_get(m->hosted, package) != NULL))
         return;
-    m->is_under_policy = m->from->policy && policy_applies_to(m->from->policy, package);
     json_object_set_new(m->seen, package, json_true());
     m->shards.count++;
     msgpack_text(&m->shards.bytes, package);
@@ -213,8 +211,8 @@ static const struct document_kind packed_unsharded_kind = {
     .name = "conda-packed-unsharded", .limit = CONDA_REPODATA_MOST, .streamed = true, .instead = plain_instead
 };
 
-/* NOT_FOUND: no member has the subdir, one has no shards, or the policy applies. Clients then read
- * repodata.json, which has all members. */
+/* NOT_FOUND: no member has the subdir, or one has no shards. Clients then read repodata.json, which has all
+ * members. */
 static enum err members_merge(struct merge *m, const struct document_source *sources, unsigned count,
                               struct why *why)
 {
@@ -228,10 +226,6 @@ static enum err members_merge(struct merge *m, const struct document_source *sou
         enum err e = conda_shards_read(&m->reader, s, why);
         if (e && e != ERR_NOT_FOUND)
             return e;
-        if (m->is_under_policy)
-            return fail(why, ERR_NOT_FOUND,
-                        "a cooldown or a block applies to '%.60s', so clients fall back to repodata.json",
-                        s->repo);
         read += !e;
     }
     return read ? OK : ERR_NOT_FOUND;
@@ -278,6 +272,13 @@ void conda_shards_get(struct http_request *req, const struct repo *repo, const c
     struct document d = conda_document(a, repository_kind(repo) == REPO_GROUP ? &group_list_kind : &list_kind,
                                        folder, CONDA_SHARDS, CONDA_SHARD_LIST);
 
+    /* All subdirs or none: micromamba misses dependencies that lead from shards to repodata.json and back. */
+    if (registry_judges(worker_of(req), repo, NULL, NULL)) {
+        reply_fail_text(req, ERR_NOT_FOUND,
+                        "a cooldown or a block applies to this repository, so clients fall back to "
+                        "repodata.json");
+        return;
+    }
     d.variant = registry_name_rules(worker_of(req)->registry, a, repo);
     registry_document(req, repo, &d, reply_fail);
 }

@@ -304,23 +304,6 @@ struct policy_verdict_of policy_known(const struct policy_view *v, const char *v
     return ret;
 }
 
-bool policy_applies_to(const struct policy_view *v, const char *package)
-{
-    struct arena a;
-
-    if (v->rule.enabled || v->digest_count) /* A digest does not tell its package. */
-        return true;
-    arena_init(&a);
-    const char *key = package_key(&a, v->type, package), *prefix = arena_printf(&a, "%s ", key);
-    unsigned block = policy_blocks_from(v->blocks, v->block_count, key);
-    bool applies = block < v->block_count && strcmp(v->blocks[block].key, key) == 0;
-    for (const struct policy_row *row = v->count ? v->rows + policy_rows_from(v, prefix) : NULL;
-         row && row < v->rows + v->count && strncmp(row->version, prefix, strlen(prefix)) == 0; row++)
-        applies |= !row->by_age && !row->allowed;
-    arena_release(&a);
-    return applies;
-}
-
 void policy_record(struct worker *w, const struct repo *repo, const char *package, const char *version,
                    const struct cooldown_verdict *verdict)
 {

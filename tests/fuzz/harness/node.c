@@ -284,11 +284,6 @@ STAND_IN(bool, registry_judges, struct worker *w, const struct repo *repo, const
     return repository_kind(repo) == REPO_GROUP;
 }
 
-STAND_IN(bool, policy_applies_to, const struct policy_view *v, const char *package)
-{
-    return strlen(package) % 2;
-}
-
 STAND_IN(struct policy_verdict_of, policy_known, const struct policy_view *v, const char *version,
          const struct digest_values *listed)
 {

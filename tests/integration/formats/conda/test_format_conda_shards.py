@@ -37,17 +37,17 @@ def has_shards(place, repo, package):
     return True
 
 
-def test_only_a_block_of_a_listed_package_takes_the_shards_away(place):
+def test_a_block_takes_the_shards_of_every_subdir_away(place):
     publish(place.up, [build("tool", "1.0"), build("tool", "2.0")], "shards")
+    publish(place.up, [build("lib", "1.0")], "shards", "linux-64")
     for version in "1.0", "2.0":
         assert upload(place, "ours", version).status == 201
     asked = [(place.proxy, "tool"), (place.group, "tool"), (place.hosted, "ours"), (place.group, "ours")]
-    place.block("elsewhere", "2.0")
     assert [has_shards(place, *one) for one in asked] == [True] * 4
-    place.block("tool", "2.0")
-    assert [has_shards(place, *one) for one in asked] == [False, False, True, False]
-    place.block("ours", "2.0")
+    place.block("lib", "1.0")
     assert [has_shards(place, *one) for one in asked] == [False] * 4
+    place.block("tool", "2.0")
+    place.block("ours", "2.0")
     assert [versions(place, *one) for one in asked] == [["1.0"]] * 4
     place.bench.unblock()
     assert [has_shards(place, *one) for one in asked] == [True] * 4
@@ -71,6 +71,20 @@ def test_too_many_shards_without_repodata_are_an_error_and_not_an_empty_channel(
     place.up.files[SHARD_LIST] = zstd(msgpack({"version": 1, "info": {}, "shards": shards}))
     place.configure_proxy(cooldown=WEEK)
     assert b"more than 1000 shards" in place.get(place.group, "noarch/repodata.json", 502).body
+
+
+def test_a_missing_shard_costs_only_its_package_which_no_other_member_replaces(place):
+    second = place.name + "-second"
+    publish(place.up, [build("tool", "1.0"), build("lost", "1.0")], "shards")
+    publish(place.up, [build("lost", "9.0")], "shards", "b/noarch")
+    del place.up.files[f"noarch/shards/{shard_name(place, place.proxy, 'lost')}.msgpack.zst"]
+    place.configure_proxy(cooldown=WEEK)
+    place.configure_proxy(second, remotes=[{"url": place.up.url + "/b"}])
+    place.configure_group(members=[place.proxy, second])
+    for repo in place.proxy, place.group:
+        got = place.get(repo, "noarch/repodata.json")
+        assert list(got.json()["packages"]) == ["tool-1.0-0.tar.bz2"]
+        assert got.headers["X-Pantera-Left-Out"] == "lost"
 
 
 @pytest.mark.parametrize("form", ["repodata.json", "repodata.json.zst"])
@@ -141,7 +155,7 @@ def test_an_empty_shard_does_not_count_as_having_the_package(place):
 def test_a_package_that_left_the_list_of_shards_stays_unlisted_during_an_outage(place):
     first, other = cache_the_first_of_two_builds(place, "shards")
     publish(place.up, [build("unrelated", "1.0")], "shards")
-    place.get(place.group, SHARD_LIST, 404)  # The proxy reads the new list, although it has a cooldown.
+    place.get(place.group, "noarch/repodata.json")  # The proxy reads the new list to join its shards.
     for path in (SHARD_LIST, "noarch/repodata.json.zst", "noarch/repodata.json"):
         place.up.faults[path] = place.up.status(500)
     assert place.get(place.group, f"noarch/{first[0]}").body == other[1]
@@ -222,3 +236,14 @@ def test_a_client_that_has_used_shards_follows_a_cooldown_and_a_block(place, tmp
     assert installs(tmp_path, place, repo) == "2.0"
     place.block("tool", "2.0")
     assert installs(tmp_path, place, repo) == "1.0"
+
+
+@pytest.mark.long
+def test_micromamba_follows_dependencies_across_subdirs_under_a_block(place, tmp_path):
+    libs = [build("lib", version, depends=["leaf"]) for version in ("1.0", "2.0")]
+    for form in "shards", "repodata.json.zst":
+        publish(place.up, [build("tool", "1.0", depends=["lib"]), build("leaf", "1.0")], form)
+        publish(place.up, libs, form, "linux-64")
+    place.block("lib", "2.0")
+    installed = micromamba_creates(tmp_path, place, place.group, "tool")
+    assert installed == {"tool": "1.0", "lib": "1.0", "leaf": "1.0"}
