@@ -14,12 +14,6 @@
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/project.h"
 
-/* Clients that understand a later version of the API would find files there which no policy has checked. */
-static bool lists_files(struct span value)
-{
-    return memmem(value.at, value.size, "\"url\"", strlen("\"url\"")) != NULL;
-}
-
 static bool open_json(struct page_text *p, const char *data, size_t size)
 {
     struct span_walk w;
@@ -31,8 +25,7 @@ static bool open_json(struct page_text *p, const char *data, size_t size)
             p->files = value;
         else if (span_is(key, "name") || span_is(key, "project-status") || span_is(key, "releases"))
             json_object_setn_new(p->head, key.at, key.size, span_json(value));
-        else if (!span_is(key, "versions") && !span_is(key, "meta") && !memchr(key.at, '\\', key.size) &&
-                 !lists_files(value))
+        else if (!span_is(key, "versions") && !span_is(key, "meta") && page_field_is_harmless(key, value))
             json_object_setn_new(p->unknown, key.at, key.size, span_json(value));
     }
     return p->files.at && *p->files.at == '[';

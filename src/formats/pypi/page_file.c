@@ -54,10 +54,29 @@ static enum key key_find(struct span name)
     return UNKNOWN_KEY;
 }
 
-/* A key with an escape could be another spelling of "url", so it is never passed on. */
+/* `name` lies between its quotes. */
+static struct span key_unescape(struct arena *a, struct span name)
+{
+    if (!memchr(name.at, '\\', name.size))
+        return name;
+    const char *text = span_text(a, (struct span){ name.at - 1, name.size + 2 });
+    return text ? (struct span){ text, strlen(text) } : name;
+}
+
+static bool has_text(struct span value, const char *text)
+{
+    return memmem(value.at, value.size, text, strlen(text)) != NULL;
+}
+
+bool page_field_is_harmless(struct span key, struct span value)
+{
+    return !has_text(key, "\\") && !has_text(value, "\"url\"") && !has_text(value, "://") &&
+           !has_text(value, ":\\/\\/");
+}
+
 bool page_file_knows(struct span key)
 {
-    return key_find(key) != UNKNOWN_KEY || memchr(key.at, '\\', key.size);
+    return key_find(key) != UNKNOWN_KEY;
 }
 
 static bool is_path_segment(const char *name)
@@ -102,7 +121,7 @@ bool page_file_read(struct arena *a, struct span entry, struct page_file *ret)
     struct span values[UNKNOWN_KEY + 1] = { 0 }, key, value;
 
     for (struct span_walk walk = span_walk(entry); span_next(&walk, &key, &value);)
-        values[key_find(key)] = value;
+        values[key_find(key_unescape(a, key))] = value;
     const char *name = span_text(a, values[FILENAME]);
     if (!name || !is_path_segment(name))
         return false;
@@ -126,6 +145,16 @@ bool page_file_read(struct arena *a, struct span entry, struct page_file *ret)
     return true;
 }
 
+/* Folders can be named after versions, such as "1.0+cpu" and "1!2.0". */
+static bool folders_are_plain(struct arena *a, const char *folders)
+{
+    static const char *const signs[] = { "+", "%2B", "%2b", "!", "%21" };
+
+    for (size_t i = 0; i < sizeof signs / sizeof *signs; i++)
+        folders = text_replace(a, folders, signs[i], "_");
+    return sub_path_valid(folders);
+}
+
 const char *page_file_folders(struct arena *a, const struct page_file *file)
 {
     static const char marker[] = "/packages/";
@@ -138,7 +167,7 @@ const char *page_file_folders(struct arena *a, const struct page_file *file)
         from = at + strlen(marker) - 1;
     if (!from)
         return NULL;
-    if (from != end && !sub_path_valid(arena_strndup(a, from, (size_t)(end - from))))
+    if (from != end && !folders_are_plain(a, arena_strndup(a, from, (size_t)(end - from))))
         return NULL;
     return arena_strndup(a, from + 1, (size_t)(end - from));
 }

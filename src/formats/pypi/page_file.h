@@ -22,8 +22,10 @@ struct page_file {
 
 /* `entry` comes from span_read. False: it has no name that can be used in a path. */
 bool page_file_read(struct arena *a, struct span entry, struct page_file *ret);
-/* False for keys that are passed on to clients as they are. */
 bool page_file_knows(struct span key);
+/* Whether an unknown field of a page or a file can be passed on. A URL could have a token, or lead to files that
+ * no policy has checked, and a key with an escape could be another spelling of "url". */
+bool page_field_is_harmless(struct span key, struct span value);
 
 /* The folders between "/packages/" and the name in the upstream's URL, such as "ab/cd/0123/". A client finds
  * the file of a lock by replacing the URL's beginning, as uv's proxy indexes do. The beginning itself stays

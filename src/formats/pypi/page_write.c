@@ -147,7 +147,7 @@ static void unknown_fields_copy(struct buf *b, const struct page_file *file)
     struct span key, value;
 
     for (struct span_walk walk = span_walk(file->whole); span_next(&walk, &key, &value);) {
-        if (page_file_knows(key))
+        if (page_file_knows(key) || !page_field_is_harmless(key, value))
             continue;
         (void)buf_puts(b, ",");
         member_copy(b, key, value);

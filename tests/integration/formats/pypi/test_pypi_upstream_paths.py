@@ -69,6 +69,7 @@ def lib(bench, folder):
     ("lib", "mirror/secret/packages/packages/ab/lib-1.0.tar.gz", "packages/ab/lib-1.0.tar.gz"),
     ("py-3to2", "packages/Py_3to2-1.0rc1.tar.gz", "packages/Py_3to2-1.0rc1.tar.gz"),
     ("packages", "packages/1.0/packages-1.0.tar.gz", "packages/1.0/packages-1.0.tar.gz"),
+    ("lib", "packages/lib/1.0+cpu/lib-1.0.tar.gz", "packages/lib/1.0+cpu/lib-1.0.tar.gz"),
     ("lib", "secret/python/lib-1.0.tar.gz", "lib/1.0/lib-1.0.tar.gz"),
     ("lib-1", "packages/ab/lib-1-2.tar.gz", "lib-1/2/lib-1-2.tar.gz"),  # could be lib 1.post2
     ("lib", "packages/ab/lib-1.0-py2.7.egg", "lib/1.0/lib-1.0-py2.7.egg"),
@@ -102,12 +103,15 @@ def test_metadata_is_beside_the_file(bench, tmp_path):
 
 
 def test_unknown_keys_are_passed_on_unless_they_could_bypass_the_policy(bench):
-    more = {"upload-time": OLD, "variant": {"gpu": ["é"]}, "provenance": "https://elsewhere.example/p"}
+    more = {"upload-time": OLD, "variant": {"gpu": ["é"]}, "provenance": "https://elsewhere.example/p",
+            "mirrors": ["https://token@elsewhere.example/lib"], "yanked": True}
     offer(bench, "lib", {"lib-1.0.tar.gz": (b"", more)}, funding=[1], **{"files-v2": [{"url": "young"}]})
     text = bench.up.files["simple/lib/"]
-    bench.up.files["simple/lib/"] = text.replace(b'"variant"', b'"\\u0075rl": "elsewhere", "variant"')
+    text = text.replace(b'"yanked"', b'"y\\u0061nked"')
+    bench.up.files["simple/lib/"] = text.replace(b'"filename"', b'"\\u0075rl": "elsewhere", "filename"')
     listed = page(bench.admin, group_of(bench), "lib")
     assert (listed["funding"], listed["files"][0]["variant"]) == ([1], more["variant"])
+    assert listed["files"][0]["yanked"] is True
     assert "elsewhere" not in json.dumps(listed) and "files-v2" not in listed
 
 
