@@ -5,6 +5,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
+#include "pantera/base/query_path.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/file_name.h"
@@ -194,6 +195,11 @@ enum err file_blocks_check(struct policy_source *source, const struct repo *repo
         err = name_judge(source, repo, file, subject, why, ret_until_ms, &lasts);
     if (err == OK && path)
         err = name_judge(source, repo, file, (struct written){ path, "" }, why, ret_until_ms, &lasts);
+    if (err == OK && file->digests->kinds & DIGEST_SHA256 && repo_has_editions(repo)) {
+        const struct written edition = { file_path_without_query(&a, file->path),
+                                         edition_version(&a, file->digests) };
+        err = name_judge(source, repo, file, edition, why, ret_until_ms, &lasts);
+    }
     if (ret_lasts)
         *ret_lasts = lasts;
     arena_release(&a);

@@ -2,12 +2,15 @@
 /* The cooldown of a download site's files (edition.h). */
 #include "src/registry/policy/edition.h"
 
+#include <string.h>
+
 #include "pantera/base/clock.h"
 #include "pantera/base/query_path.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/site.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/registry/verdict.h"
+#include "src/registry/proxy/path_record.h"
 
 bool repo_has_editions(const struct repo *repo)
 {
@@ -19,13 +22,18 @@ bool editions_may_wait(const struct repo *repo)
     return json_object_get(json_object_get(repo->config, "repo"), "cooldown") && repo_has_editions(repo);
 }
 
-static struct edition edition_named(struct arena *a, const char *path, const struct artifact_row *row)
+const char *edition_version(struct arena *a, const struct digest_values *digests)
 {
     char *version = arena_alloc(a, EDITION_DIGITS + 1);
 
-    hex_encode(row->digests.sha256, EDITION_DIGITS / 2, version);
+    hex_encode(digests->sha256, EDITION_DIGITS / 2, version);
+    return version;
+}
+
+static struct edition edition_named(struct arena *a, const char *path, const struct artifact_row *row)
+{
     return (struct edition){ .package = file_path_without_query(a, path),
-                             .version = version,
+                             .version = edition_version(a, &row->digests),
                              .seen_ms = row->modified_ms };
 }
 
@@ -64,6 +72,23 @@ struct cooldown_verdict edition_verdict(const struct policy_view *v, const struc
     return verdict;
 }
 
+bool edition_is_withdrawn(struct registry *r, const struct repo *proxy, const struct policy_view *v,
+                          const struct edition *e, const struct warm_entry *entry)
+{
+    if (edition_verdict(v, e, entry->checked_ms).allowed)
+        return false;
+    const struct path_record record = path_record_read(r->worker, proxy, entry->path, true);
+    return record.absence == ABSENCE_BY_404 || record.absent_ms > entry->checked_ms;
+}
+
+bool edition_blocks_may_exist(const struct policy_view *v)
+{
+    for (unsigned i = 0; i < v->block_count; i++)
+        if (v->blocks[i].versions && strlen(v->blocks[i].versions) >= EDITION_DIGITS)
+            return true;
+    return false;
+}
+
 enum err registry_edition_allowed(struct registry *r, const struct repo *repo, const char *path,
                                   struct why *why)
 {
@@ -77,6 +102,8 @@ enum err registry_edition_allowed(struct registry *r, const struct repo *repo, c
     struct policy_view *v = policy_view_get(r, repo, edition.package);
     struct cooldown_verdict verdict = edition_verdict(v, &edition, clock_wall_ms());
     enum err e = verdict.allowed ? OK : policy_refuse(why, v, edition.package, edition.version, &verdict);
+    if (e == OK && edition_is_withdrawn(r, repo, v, &edition, entry))
+        e = fail(why, ERR_FORBIDDEN, "the upstream deleted '%.150s' during its cooldown", edition.package);
     policy_view_release(v);
     arena_release(&a);
     warm_release(entry);

@@ -16,6 +16,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/index/source.h"
+#include "src/registry/proxy/accept.h"
 #include "src/registry/proxy/flying.h"
 #include "src/registry/proxy/lifetime.h"
 #include "src/registry/proxy/links.h"
@@ -197,12 +198,25 @@ static const char *link_of_response(struct flight *f)
     return links_below_remote(&f->arena, upstream_header_list(r, "link"), r->url, f->remote_url);
 }
 
+/* Some sites negotiate without sending Vary. So a type that the client has named counts as chosen for it,
+ * unless it is the type that servers give to any file. */
+static bool depends_on_accept(const struct upstream_request *r, const char *accept)
+{
+    const char *type = upstream_header(r, "content-type");
+
+    if (r->status == 404)
+        return r->varies_by_accept && !strstr(accept, "*/*");
+    if (r->status >= 400)
+        return r->status == 406 || r->status == 415;
+    return r->varies_by_accept ||
+           (accept_names(accept, type) && !accept_names("application/octet-stream", type));
+}
+
 static const char *accept_of_response(const struct flight *f)
 {
-    const struct upstream_request *r = &f->request;
-    bool varies = r->status < 400 ? r->varies_by_accept : r->status == 406 || r->status == 415;
+    const struct file_want *want = &f->order.file;
 
-    return f->order.file.is_passed_on && varies ? f->order.file.accept : NULL;
+    return want->is_passed_on && depends_on_accept(&f->request, want->accept) ? want->accept : NULL;
 }
 
 /* Copies what the cached file needs of the headers. */

@@ -25,19 +25,51 @@ static size_t parameters_length(const char *text)
     return n;
 }
 
-/* NULL: the link is left out. Without a path or a query, it would reveal `url`, which may be signed. */
+/* What follows the scheme. */
+static const char *host_of(const char *url)
+{
+    const char *separator = strstr(url, "://");
+
+    return separator ? separator + strlen("://") : url;
+}
+
+static const char *path_of(const char *url)
+{
+    const char *host = host_of(url);
+
+    return host + strcspn(host, "/?");
+}
+
+/* What follows the remote in `url`, or NULL. A server behind a load balancer may call itself by another
+ * scheme or host, so the remote's path is enough if it has one. */
+static const char *rest_below(const char *url, const char *remote_url)
+{
+    const char *(*part_of)(const char *) = *path_of(remote_url) ? path_of : host_of;
+    const char *part = part_of(url), *prefix = part_of(remote_url);
+    size_t n = strlen(prefix);
+
+    return strncmp(part, prefix, n) == 0 && strchr("/?", part[n]) ? part + n : NULL;
+}
+
+/* NULL: the link is left out, because it would reveal a part of `url`, which may be signed. */
 static const char *target_for_storing(struct arena *a, const char *target, const char *url,
                                       const char *remote_url)
 {
     const char *absolute = *target && *target != '#' ? url_resolve(a, url, target) : NULL;
-    size_t n = strlen(remote_url);
 
     if (!absolute || *absolute == '/')
         return NULL;
-    n -= n > 0 && remote_url[n - 1] == '/';
-    if (strncmp(absolute, remote_url, n) != 0 || !strchr("/?", absolute[n]))
-        return absolute;
-    return absolute[n] == '/' ? absolute + n : arena_printf(a, "/%s", absolute + n);
+    const char *rest = rest_below(absolute, remote_url);
+    if (rest)
+        return *rest == '/' ? rest : arena_printf(a, "/%s", rest);
+    bool has_own_path = *target == '/' || strncmp(target, absolute, strlen(absolute)) == 0;
+    return has_own_path ? absolute : NULL;
+}
+
+/* The path of a remote's URL can be its credential. */
+static bool reveals_remote(struct arena *a, const char *text, const char *remote_url)
+{
+    return *path_of(remote_url) && strstr(text, arena_printf(a, "%s/", path_of(remote_url)));
 }
 
 const char *links_below_remote(struct arena *a, const char *header, const char *url, const char *remote_url)
@@ -47,13 +79,16 @@ const char *links_below_remote(struct arena *a, const char *header, const char *
 
     if (!header || strlen(header) > HEADER_BYTES_MAX)
         return NULL;
+    if (text_has_suffix(remote_url, "/"))
+        remote_url = text_without_suffix(a, remote_url, "/");
     while (links.length <= HEADER_BYTES_MAX && (at = strchr(at, '<')) && (end = strchr(at, '>'))) {
         const char *written = arena_strndup(a, at + 1, (size_t)(end - at - 1));
         const char *target = target_for_storing(a, written, url, remote_url);
-        size_t length = parameters_length(end + 1);
-        if (target)
-            strbuf_printf(&links, "%s<%s>%.*s", links.length ? ", " : "", target, (int)length, end + 1);
-        at = end + 1 + length;
+        const char *parameters = arena_strndup(a, end + 1, parameters_length(end + 1));
+        if (target && !reveals_remote(a, parameters, remote_url) &&
+            (*target == '/' || !reveals_remote(a, target, remote_url)))
+            strbuf_printf(&links, "%s<%s>%s", links.length ? ", " : "", target, parameters);
+        at = end + 1 + strlen(parameters);
     }
     if (links.length == 0 || links.length > HEADER_BYTES_MAX || !utf8_valid(links.text, links.length))
         return NULL;

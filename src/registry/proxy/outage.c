@@ -36,6 +36,8 @@ void flight_remember_absence(struct flight *f, enum absence_status status)
         return;
     if ((f->order.peek && !f->order.sizes) || f->order.unreachable)
         return;
+    if (f->accept && !f->record.has_copy) /* It holds for one Accept only (site_absence_note). */
+        return;
     if (status == ABSENCE_BY_404)
         path_note_absent(proxy->id, f->order.file.path, absence_date_ms(f, proxy), f->notes_stamp);
     if (f->purge_stamp == gen_get(GEN_PURGE, (uint64_t)proxy->id))

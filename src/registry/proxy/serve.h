@@ -76,7 +76,8 @@ struct serve { /* the request's memory */
     uv_timer_t *patience; /* or NULL */
     int64_t begun_ms;     /* wall clock */
     bool has_rechecked;   /* the indexes, before a 404 */
-    bool wants_variant;   /* want.path is that of the copy for the client's Accept (serve_site.c) */
+    /* The former want.path, if that now names the copy for the client's Accept (serve_site.c). Or NULL. */
+    const char *plain_path;
     bool has_site_headers;
     bool lost_once;       /* a copy without object is fetched again only once */
     bool tried_copy;      /* try_copy has run */
@@ -166,6 +167,9 @@ void site_request_prepare(struct serve *s); /* before the first member's turn */
 bool site_is_for_others(const struct serve *s, const char *accept);
 bool site_has_variant(const struct serve *s, const struct repo *member);
 void site_variant_choose(struct serve *s); /* The current member's turn must then start over. */
+/* After a failure of upstream. True: the copy for another Accept will do, and the turn must start over. */
+bool site_variant_give_up(struct serve *s, const struct repo *proxy);
+void site_absence_note(const struct serve *s, const struct repo *proxy); /* a 404 for this Accept alone */
 /* True: the reply is a redirect, because upstream's led to `final_url`, which is the path as a folder. */
 bool site_folder_redirect(struct serve *s, const char *final_url);
 void site_headers_set(struct serve *s, const char *link, const char *accept);
@@ -176,6 +180,7 @@ void site_headers_set(struct serve *s, const char *link, const char *accept);
 bool edition_choose(struct serve *s, const struct repo *proxy, struct warm_entry **entry);
 /* Whether the cooldown allows the file that is arriving, whatever its bytes turn out to be. */
 bool edition_is_surely_allowed(const struct serve *s, const struct flight_view *v);
+bool edition_may_be_blocked(const struct serve *s); /* A block names one content of the path. */
 
 /* --- serve_twin.c --- */
 bool serve_twin(struct serve *s, const struct repo *proxy); /* true: the download goes on later */

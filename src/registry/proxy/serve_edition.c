@@ -79,16 +79,6 @@ static void companions_fetch(const struct serve *s, const struct repo *proxy)
 
 /* --- the choice --- */
 
-/* A proxy keeps a release that the site has removed, but not one that was removed during its cooldown. */
-static bool is_withdrawn(const struct serve *s, const struct repo *proxy, const struct policy_view *v,
-                         const struct edition *edition, int64_t confirmed_ms)
-{
-    if (edition_verdict(v, edition, confirmed_ms).allowed)
-        return false;
-    const struct path_record record = path_record_read(s->worker, proxy, s->want.path, true);
-    return record.absence == ABSENCE_BY_404 || record.absent_ms > confirmed_ms;
-}
-
 static bool is_blocked(const struct serve *s, const struct repo *proxy, struct warm_entry *entry)
 {
     int64_t until_ms = 0;
@@ -97,20 +87,53 @@ static bool is_blocked(const struct serve *s, const struct repo *proxy, struct w
     return entry_judge(s->worker->registry, proxy, entry, &why, &until_ms) != OK;
 }
 
-/* NULL: there is none. */
-static struct warm_entry *allowed_former_get(const struct serve *s, const struct repo *proxy,
-                                             const struct policy_view *v)
+struct standing {
+    struct edition edition; /* the one that has the verdict */
+    struct cooldown_verdict verdict;
+    bool describes_blocked_file;
+};
+
+static struct standing own_standing(const struct serve *s, const struct repo *proxy,
+                                    const struct warm_entry *entry)
 {
-    struct registry *r = s->worker->registry;
-    struct arena *a = &s->req->arena;
+    struct standing ret = { .edition = edition_of_entry(s->worker->registry, &s->req->arena, entry) };
+    struct policy_view *v = policy_view_get(s->worker->registry, proxy, ret.edition.package);
+
+    ret.verdict = edition_verdict(v, &ret.edition, clock_wall_ms());
+    ret.verdict.reason = arena_strdup_or_null(&s->req->arena, ret.verdict.reason);
+    policy_view_release(v);
+    return ret;
+}
+
+/* A checksum shares the fate of the content that it came with. Otherwise an exception or a block for one of
+ * them would give clients a pair that does not match. */
+static struct standing standing_of(const struct serve *s, const struct repo *proxy,
+                                   const struct warm_entry *entry)
+{
+    const char *path = entry->unstored ? NULL
+                                       : site_described_edition(s->worker->reader, &s->req->arena, proxy->id,
+                                                                proxy->type, s->want.path, entry->path);
+    struct warm_entry *file;
+
+    if (!path || entry_get(s->worker->registry, proxy->id, path, &file) != OK)
+        return own_standing(s, proxy, entry);
+    struct standing ret = own_standing(s, proxy, file);
+    ret.describes_blocked_file = is_blocked(s, proxy, file);
+    warm_release(file);
+    return ret;
+}
+
+/* NULL: there is none. */
+static struct warm_entry *allowed_former_get(const struct serve *s, const struct repo *proxy)
+{
+    const char **path = site_former_editions(s->worker->reader, &s->req->arena, proxy->id, s->want.path);
     struct warm_entry *entry;
 
-    for (const char **path = site_former_editions(s->worker->reader, a, proxy->id, s->want.path); *path;
-         path++) {
-        if (entry_get(r, proxy->id, *path, &entry) != OK)
+    for (; *path; path++) {
+        if (entry_get(s->worker->registry, proxy->id, *path, &entry) != OK)
             continue;
-        const struct edition edition = edition_of_entry(r, a, entry);
-        if (edition_verdict(v, &edition, clock_wall_ms()).allowed && !is_blocked(s, proxy, entry) &&
+        const struct standing former = standing_of(s, proxy, entry);
+        if (former.verdict.allowed && !former.describes_blocked_file && !is_blocked(s, proxy, entry) &&
             !site_is_for_others(s, entry->accept))
             return entry;
         warm_release(entry);
@@ -121,29 +144,31 @@ static struct warm_entry *allowed_former_get(const struct serve *s, const struct
 static bool edition_choose_by(struct serve *s, const struct repo *proxy, const struct policy_view *v,
                               struct warm_entry **entry)
 {
-    const struct edition latest = edition_of_entry(s->worker->registry, &s->req->arena, *entry);
-    const struct cooldown_verdict verdict = edition_verdict(v, &latest, clock_wall_ms());
-    bool is_gone = is_withdrawn(s, proxy, v, &latest, (*entry)->checked_ms);
+    const struct standing latest = standing_of(s, proxy, *entry);
+    const struct edition *edition = &latest.edition;
+    bool is_gone = edition_is_withdrawn(s->worker->registry, proxy, v, edition, *entry);
     bool has_block = is_blocked(s, proxy, *entry);
+    bool is_allowed = latest.verdict.allowed && !is_gone;
+    bool is_young = !latest.verdict.allowed && !is_gone && !has_block;
     struct why why;
 
-    if (verdict.allowed && !is_gone && !has_block)
+    if (is_allowed && !has_block && !latest.describes_blocked_file)
         return true;
-    if (!is_gone && !has_block && !s->req->explanation) {
-        policy_record(s->worker, proxy, latest.package, latest.version, &verdict);
+    if (is_young && !s->req->explanation) {
+        policy_record(s->worker, proxy, edition->package, edition->version, &latest.verdict);
         companions_fetch(s, proxy);
     }
-    struct warm_entry *former = allowed_former_get(s, proxy, v);
+    struct warm_entry *former = allowed_former_get(s, proxy);
     if (former) {
         explain(s->req, "policy", proxy->name, EXPLAIN_PASSED,
-                "holds back the latest content (%s), so clients get an earlier one", latest.version);
+                "holds back the latest content (%s), so clients get an earlier one", edition->version);
         warm_release(*entry);
         *entry = former;
-    } else if (!is_gone && !has_block) {
-        (void)policy_refuse(&why, v, latest.package, latest.version, &verdict);
-        serve_note_refusal(s, &why, verdict.until_ms);
+    } else if (is_young) {
+        (void)policy_refuse(&why, v, edition->package, edition->version, &latest.verdict);
+        serve_note_refusal(s, &why, latest.verdict.until_ms);
     }
-    return former || has_block; /* The block rejects the copy with its own reason. */
+    return former || is_allowed || has_block; /* The block rejects the copy with its own reason. */
 }
 
 static struct policy_view *view_get(const struct serve *s, const struct repo *proxy)
@@ -174,4 +199,16 @@ bool edition_is_surely_allowed(const struct serve *s, const struct flight_view *
     bool is_allowed = edition_verdict(policy, &arriving, arriving.seen_ms).allowed;
     policy_view_release(policy);
     return is_allowed;
+}
+
+bool edition_may_be_blocked(const struct serve *s)
+{
+    const struct repo *proxy = serve_member(s);
+
+    if (!proxy || !repo_has_editions(proxy))
+        return false;
+    struct policy_view *v = view_get(s, proxy);
+    bool may_be_blocked = edition_blocks_may_exist(v);
+    policy_view_release(v);
+    return may_be_blocked;
 }

@@ -19,6 +19,7 @@
 #include "pantera/meta/policy/block.h"
 #include "pantera/registry/download_recorder.h"
 #include "pantera/reply/explain.h"
+#include "src/registry/policy/edition.h"
 #include "src/registry/policy/policy_view.h"
 #include "src/registry/proxy/lifetime.h"
 #include "src/registry/proxy/serve.h"
@@ -240,10 +241,14 @@ static void serve_failed(struct serve *s, struct flight_view *v)
         const struct path_rules rules = copy_rules(s->worker, &s->req->arena, proxy, &s->want);
         answer = flight_settle(v, proxy, s->want.path, s->refreshing, &rules);
     }
-    if (answer == ANSWER_COPY || answer == ANSWER_STALE_COPY) {
+    bool is_outage = proxy && outcome_kind(&v->outcome) == OUTCOME_FAILED;
+    if (answer == ANSWER_COPY || answer == ANSWER_STALE_COPY ||
+        (is_outage && site_variant_give_up(s, proxy))) {
         turn_repeat(s);
         return;
     }
+    if (proxy && v->accept && v->outcome.err == ERR_NOT_FOUND && !s->refreshing && !s->peeks)
+        site_absence_note(s, proxy);
     if (answer == ANSWER_STALE_ABSENCE)
         stale_answer_mark(s->req, proxy);
     if (v->outcome.denied_with && asked && members_may_conceal(asked)) {
@@ -262,7 +267,7 @@ static bool judged_now(const struct serve *s, const struct flight_view *v)
     bool same;
 
     if (!s->want.package || !s->want.version)
-        return true;
+        return !edition_may_be_blocked(s);
     if (!repo)
         return false;
     policy = policy_view_get(s->worker->registry, repo, s->want.package);
@@ -362,6 +367,15 @@ static enum err arriving_evaluate(const struct serve *s, const struct flight_vie
     return file_judge(s->worker->registry, proxy, &file, why, ret_until_ms, NULL);
 }
 
+/* Under a cooldown, clients keep the content that came before a blocked one. The copy is judged again. */
+static void arriving_reject(struct serve *s, struct outcome refusal)
+{
+    if (s->refreshing && editions_may_wait(serve_member(s)))
+        turn_repeat(s);
+    else
+        serve_next(s, refusal);
+}
+
 /* For a flight that fetches only the headers. */
 static void headers_await(struct serve *s, struct flight_view *v)
 {
@@ -408,7 +422,7 @@ static void on_wake(struct follower *f)
     else if (site_is_for_others(s, v.accept))
         variant_request(s);
     else if (arriving_evaluate(s, &v, &refusal.why, &refusal.until_ms) != OK)
-        serve_next(s, refusal);
+        arriving_reject(s, refusal);
     else if ((s->peeks || s->sizes) && !flight_failed_for_other(f, &v))
         headers_await(s, &v);
     else

@@ -6,11 +6,14 @@
  * copy or the flight, and turns to its variant: a path of its own, like that of a query. */
 #include <string.h>
 
+#include "pantera/base/clock.h"
 #include "pantera/base/query_path.h"
 #include "pantera/base/text.h"
 #include "pantera/http/agent.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/registry/stage.h"
+#include "src/registry/proxy/absences.h"
+#include "src/registry/proxy/accept.h"
 #include "src/registry/proxy/links.h"
 #include "src/registry/proxy/serve.h"
 
@@ -25,7 +28,7 @@ void site_request_prepare(struct serve *s)
 
 bool site_is_for_others(const struct serve *s, const char *accept)
 {
-    return accept && s->want.is_passed_on && !s->wants_variant && strcmp(accept, s->want.accept) != 0;
+    return accept && s->want.is_passed_on && !s->plain_path && strcmp(accept, s->want.accept) != 0;
 }
 
 /* The key has the folder, which stands for the query, and a newline, which no query has. It lacks the file's
@@ -43,15 +46,48 @@ bool site_has_variant(const struct serve *s, const struct repo *member)
 {
     struct registry_stat copy;
 
-    return s->want.is_passed_on && !s->wants_variant && repository_kind(member) == REPO_PROXY &&
-           registry_stat(s->worker->registry, &s->req->arena, member, variant_path(s), &copy) == OK;
+    if (!s->want.is_passed_on || s->plain_path || repository_kind(member) != REPO_PROXY)
+        return false;
+    const char *path = variant_path(s);
+    if (registry_stat(s->worker->registry, &s->req->arena, member, path, &copy) == OK)
+        return true;
+    const struct path_record record = path_record_read(s->worker, member, path, false);
+    return record.absent_ms > 0 || record.absence == ABSENCE_BY_404;
 }
 
 void site_variant_choose(struct serve *s)
 {
+    s->plain_path = s->want.path;
     s->want.path = variant_path(s);
-    s->wants_variant = true;
     s->candidates[s->at] = (struct candidate){ .turn = TURN_OPEN };
+}
+
+/* GitHub says that every download varies, although all clients get the same file. */
+bool site_variant_give_up(struct serve *s, const struct repo *proxy)
+{
+    struct warm_entry *copy;
+
+    if (!s->plain_path || s->unreachable ||
+        entry_get(s->worker->registry, proxy->id, s->plain_path, &copy) != OK)
+        return false;
+    bool will_do = strcmp(s->want.accept, "*/*") == 0 || accept_names(s->want.accept, copy->row.content_type);
+    if (will_do) {
+        s->want.path = s->plain_path;
+        s->want.accept = copy->accept ? arena_strdup(&s->req->arena, copy->accept) : s->want.accept;
+        s->plain_path = NULL;
+        s->candidates[s->at] = (struct candidate){ .turn = TURN_OPEN, .refreshed = true };
+        stale_answer_mark(s->req, proxy);
+    }
+    warm_release(copy);
+    return will_do;
+}
+
+void site_absence_note(const struct serve *s, const struct repo *proxy)
+{
+    const char *path = s->plain_path ? s->want.path : variant_path(s);
+
+    path_note_absent(proxy->id, path, clock_wall_ms(), path_notes_stamp(proxy->id));
+    absence_remember(s->worker, proxy, path, ABSENCE_BY_404, clock_wall_ms());
 }
 
 bool site_folder_redirect(struct serve *s, const char *final_url)

@@ -185,8 +185,8 @@ static enum err entry_load(struct meta_reader *reader, struct arena *a, struct w
     e->accept = origin.accept;
     e->released_ms = origin.released_ms;
     e->checked_ms = origin.checked_ms;
-    if (!origin.last_modified || e->row.hidden ||
-        !clock_parse_http_date(origin.last_modified, &e->modified_ms))
+    bool is_index = e->row.hidden && !origin.seen_ms; /* A download site has hidden copies too. */
+    if (!origin.last_modified || is_index || !clock_parse_http_date(origin.last_modified, &e->modified_ms))
         e->modified_ms = e->row.modified_ms;
     return OK;
 }

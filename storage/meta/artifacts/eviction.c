@@ -4,6 +4,7 @@
 #include "pantera/meta/artifacts/eviction.h"
 
 #include "pantera/meta/artifacts/build_cache.h"
+#include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/fleet/need.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
@@ -130,6 +131,16 @@ static void digests_keep(struct txn *t, int64_t repo_id, const char *path)
                 "is", repo_id, path) == OK);
 }
 
+/* The row of a download site's file lists the earlier contents that clients get during a cooldown. */
+static bool lists_editions(struct txn *t, int64_t repo_id, const char *path)
+{
+    return upstream_knows_sites(txn_reader(t)) &&
+           sql_exists(t,
+                      "SELECT 1 FROM upstream WHERE repo_id = ? AND path = ? AND seen_ms > 0 AND "
+                      "former_targets IS NOT NULL",
+                      repo_id, path);
+}
+
 /* The policy still needs the release date and the digests of a package's file, and its cooldown rows. */
 static bool copy_evict(struct txn *t, const json_t *copy)
 {
@@ -151,10 +162,11 @@ static bool copy_evict(struct txn *t, const json_t *copy)
     served_entry_delete(t, repo_id, path);
     if (op_artifact_delete(t, copy, NULL, NULL) != OK)
         return false;
-    check(!sql_do(t, "DELETE FROM upstream WHERE repo_id = ? AND path = ? AND (? OR released_ms = 0)", "isi",
-                  repo_id, path, (int64_t)hidden));
     if (repository_is_build_cache(txn_reader(t), repo_id)) /* Most of its keys never come back. */
         check(sql_do(t, "DELETE FROM download WHERE repo_id = ? AND path = ?", "is", repo_id, path) == OK);
+    if (!lists_editions(t, repo_id, path))
+        check(!sql_do(t, "DELETE FROM upstream WHERE repo_id = ? AND path = ? AND (? OR released_ms = 0)",
+                      "isi", repo_id, path, (int64_t)hidden));
     return true;
 }
 

@@ -90,6 +90,30 @@ const char **site_former_editions(struct meta_reader *r, struct arena *a, int64_
     return paths;
 }
 
+static int64_t seen_ms_of(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path)
+{
+    struct upstream_row row;
+
+    return upstream_row_get(r, a, repo_id, path, &row) == OK ? row.seen_ms : 0;
+}
+
+/* companions_date has given both the same seen_ms. */
+const char *site_described_edition(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
+                                   const char *path, const char *copy)
+{
+    const char *file = site_described_file(a, type, path);
+    int64_t seen_ms = strcmp(file, path) != 0 ? seen_ms_of(r, a, repo_id, copy) : 0;
+
+    if (seen_ms == 0)
+        return NULL;
+    if (seen_ms_of(r, a, repo_id, file) == seen_ms)
+        return file;
+    const char **former = site_former_editions(r, a, repo_id, file);
+    while (*former && seen_ms_of(r, a, repo_id, *former) != seen_ms)
+        former++;
+    return *former;
+}
+
 /* --- a new copy --- */
 
 struct site_change {
@@ -132,14 +156,26 @@ static int64_t stored_ms(struct txn *t, const struct site_change *c)
     return modified_ms;
 }
 
+/* Upstream has deleted the copy's content during its cooldown. */
+static bool was_withdrawn(struct txn *t, const struct site_change *c)
+{
+    const struct upstream_row *row = &c->before;
+
+    return !cooldown_rule_judge(&c->rule, row->released_ms, row->seen_ms, row->checked_ms).allowed &&
+           sql_exists(
+               t, "SELECT 1 FROM absence WHERE repo_id = ? AND path = ? AND status = 404 AND checked_ms > ?",
+               c->repo_id, c->path, row->checked_ms);
+}
+
 static void edition_keep(struct txn *t, struct site_change *c, const char *digest)
 {
     const char *path = edition_path(txn_arena(t), c->path, digest);
 
     copy_duplicate(t, c->repo_id, c->path, path);
     dates_set(t, c, path, c->before.released_ms, c->before.seen_ms);
-    check(!sql_do(t, "UPDATE upstream SET link = ?, accept = ? WHERE repo_id = ? AND path = ?", "ssis",
-                  c->before.link, c->before.accept, c->repo_id, path));
+    check(!sql_do(
+        t, "UPDATE upstream SET link = ?, accept = ?, last_modified = ? WHERE repo_id = ? AND path = ?",
+        "sssis", c->before.link, c->before.accept, c->before.last_modified, c->repo_id, path));
     memmove(c->former.list + 1, c->former.list, c->former.count++ * sizeof *c->former.list);
     c->former.list[0] = arena_strndup(txn_arena(t), digest, EDITION_DIGITS);
 }
@@ -160,7 +196,7 @@ const struct site_change *site_change_begin(struct txn *t, const json_t *args)
     c.former = former_versions(txn_reader(t), txn_arena(t), c.repo_id, c.path);
     if (c.had_copy && c.before.seen_ms == 0)
         c.before.seen_ms = stored_ms(t, &c);
-    if (c.had_copy && c.has_new_bytes && c.rule.enabled)
+    if (c.had_copy && c.has_new_bytes && c.rule.enabled && !was_withdrawn(t, &c))
         edition_keep(t, &c, digest);
     return arena_memdup(txn_arena(t), &c, sizeof c);
 }

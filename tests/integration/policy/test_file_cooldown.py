@@ -4,13 +4,14 @@
 import contextlib
 import hashlib
 import re
+import sqlite3
 import urllib.parse
 
 import pytest
 
 from fake_clock import Clock, skip_days
 from format_bench import WEEK, Bench
-from pantera import wait_until
+from pantera import figure_of, wait_until
 
 
 class Site:
@@ -35,8 +36,17 @@ class Site:
     def listing(self, folder):
         return self.admin.get(f"/{self.proxy}/{folder}?limit=100").body.decode().split()
 
+    def query(self, sql, *values):
+        uri = f"file:{self.bench.node.data}/replica.db?mode=ro"
+        with contextlib.closing(sqlite3.connect(uri, uri=True)) as db:
+            return db.execute(sql, values).fetchall()
+
     def set(self, **cooldown):
         self.admin.must("PATCH", f"/repositories/{self.proxy}", {"repo": {"cooldown": cooldown}})
+
+
+def version_of(data):
+    return hashlib.sha256(data).hexdigest()[:32]
 
 
 @pytest.fixture
@@ -123,6 +133,24 @@ def test_after_a_week_undated_files_are_served_but_not_those_that_were_deleted(m
             assert site.get("retired") == b"bytes"
         with site.up.refusing():
             site.get("malware", 404)
+        download = site.admin.api("GET", f"/repositories/{site.proxy}/artifact/download?path=malware")
+        assert download.status == 403 and b"during its cooldown" in download.body
+
+
+def test_a_content_that_was_deleted_stays_away_after_the_next_release(site):
+    for text, days in ((b"A", 30), (b"malware", 6)):
+        site.publish("stable", text, days)
+        site.get("stable")
+    del site.up.files["stable"]
+    assert site.get("stable") == b"A"
+    noted = "SELECT 1 FROM absence JOIN repository r ON r.id = repo_id WHERE r.name = ?"
+    wait_until("the 404 is stored", lambda: site.query(noted, site.proxy))
+    site.publish("stable", b"B", days=0)
+    for duration in ("8d", "2d", "7d"):  # Saving makes the proxy ask again.
+        site.set(duration=duration)
+        assert site.get("stable") == b"A"
+    latest = site.admin.api("GET", f"/repositories/{site.proxy}/artifact/download?path=stable")
+    assert version_of(b"B") in latest.body.decode()
 
 
 def test_a_checksum_and_its_file_advance_together(site):
@@ -143,6 +171,48 @@ def test_a_checksum_and_its_file_advance_together(site):
     for days, text in ((6, b"A"), (4, b"B"), (2, b"B"), (0.5, b"C")):
         site.set(duration=f"{int(days * 24)}h")
         assert served() == (b"sum of " + text, text)
+
+
+@pytest.mark.parametrize("decision", ["unblock", "exempt", "block", "unblock the checksum"])
+def test_a_checksum_follows_the_decision_about_its_file(site, decision):
+    def served():
+        return site.get("stable.toml.sha256"), site.get("stable.toml")
+
+    for text, days in ((b"A", 30), (b"B", 5)):
+        site.publish("stable.toml", text, days)
+        site.publish("stable.toml.sha256", b"sum of " + text, days)
+        assert served() == (b"sum of A", b"A")
+    if decision == "block":
+        site.bench.block(digest=hashlib.sha256(b"B").hexdigest())
+        site.set(duration="2d")
+    elif decision == "exempt":
+        exemption = {"repo": site.proxy, "package": "stable.toml", "reason": "urgent"}
+        site.admin.must("POST", "/cooldown/exemptions", exemption)
+    else:
+        path, data = ("stable.toml", b"B") if decision == "unblock" else ("stable.toml.sha256", b"sum of B")
+        unblock = {"artifact": path, "version": version_of(data)}
+        site.admin.must("POST", f"/repositories/{site.proxy}/cooldown/unblock", unblock)
+    text = b"B" if decision in ("unblock", "exempt") else b"A"
+    assert served() == (b"sum of " + text, text)
+
+
+@pytest.mark.parametrize("size", [10, 2 << 20])
+def test_a_content_can_be_blocked_by_the_version_that_errors_show(site, size):
+    bad, without_cooldown = b"B" * size, site.bench.proxy("file")
+    site.bench.block(format="file", package="stable", versions=version_of(bad))
+    for text, days in ((b"A", 30), (bad, 20)):
+        site.publish("stable", text, days)
+        assert site.get("stable") == b"A"
+    for _ in ("fetched", "cached"):
+        assert b"steals tokens" in site.admin.get(f"/{without_cooldown}/stable", 403).body
+
+
+def test_an_earlier_content_keeps_its_date(site):
+    site.publish("stable", b"A", days=30)
+    date = site.up.headers["stable"]["Last-Modified"]
+    site.get("stable")
+    site.publish("stable", b"B", days=1)
+    assert site.admin.get(f"/{site.proxy}/stable").headers["Last-Modified"] == date
 
 
 def test_a_file_without_a_date_follows_the_setting_for_unknown_dates(site):
@@ -193,3 +263,19 @@ def test_few_earlier_contents_are_kept(site):
     site.set(enabled=False)
     site.publish("stable", b"last", days=0)
     assert site.get("stable") == b"last" and site.listing("") == ["stable"]
+
+
+def test_the_allowed_content_outlasts_the_eviction_of_an_undated_one(make_node):
+    node = make_node({"gc": {"interval": "100ms"}})
+    with contextlib.closing(Bench(node, node.admin())) as bench:
+        site = Site(bench)
+        site.publish("list", b"A", days=30)
+        site.get("list")
+        site.up.faults["list"] = lambda handler: handler.answer(200, b"B" * 100_000)
+        assert site.get("list") == b"A"
+        used = "SELECT 1 FROM download a, download b WHERE b.path = 'list' AND a.used_ms > b.used_ms"
+        wait_until("the use is stored", lambda: site.get("list") and site.query(used), pause=0.1)
+        site.admin.must("PATCH", f"/repositories/{site.proxy}", {"repo": {"quota": 50_000}})
+        wait_until("the eviction", lambda: figure_of(site.admin, "pantera_proxy_evictions_total"))
+        site.admin.must("PATCH", f"/repositories/{site.proxy}", {"repo": {"quota": 500_000}})
+        assert site.get("list") == b"A"

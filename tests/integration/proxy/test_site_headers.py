@@ -92,6 +92,39 @@ def test_a_browser_cannot_put_a_web_page_in_the_place_of_a_file(bench):
     assert get(bench, bench.proxy("file"), "mod.ts", "text/html,*/*;q=0.8").body == b"*/*"
 
 
+def test_a_site_that_negotiates_without_vary_gives_each_client_its_own_type(bench):
+    def answer(handler):
+        body, kind = (b"{}", JSON) if JSON in handler.headers["Accept"] else (b"program", BYTES)
+        handler.answer(200, body, {"Content-Type": kind})
+
+    proxy, bench.up.faults["tool"] = bench.proxy("file"), answer
+    accepts = [f"text/plain, {JSON};q=0.9, */*", "*/*"] * 2
+    assert [get(bench, proxy, "tool", accept).body for accept in accepts] == [b"{}", b"program"] * 2
+
+
+def test_a_404_that_varies_is_remembered_for_its_accept_only(bench):
+    def answer(handler):
+        handler.answer(404 if handler.headers["Accept"] == JSON else 200, b"program", {"Vary": "Accept"})
+
+    proxy, bench.up.faults["tool"] = bench.repository("file-proxy", remotes=[{"url": bench.up.url}]), answer
+    for accept, status in ((JSON, 404), (JSON, 404), ("*/*", 200), (JSON, 404)):
+        get(bench, proxy, "tool", accept, status)
+    assert bench.up.count("tool") == 2
+
+
+@pytest.mark.parametrize("is_offline", [False, True])
+def test_in_an_outage_a_client_gets_another_copy_if_it_accepts_its_type(bench, is_offline):
+    proxy = bench.proxy("file")
+    for path, accept in (("a", "*/*"), ("b", BYTES)):
+        bench.up.faults[path] = echo({"Vary": "Accept", "Content-Type": BYTES})
+        get(bench, proxy, path, accept)
+    await_rows(bench, proxy)
+    bench.admin.must("PATCH", f"/repositories/{proxy}", {"repo": {"offline": is_offline}})
+    with bench.up.refusing():
+        assert [get(bench, proxy, "a", BYTES).body, get(bench, proxy, "b").body] == [b"*/*", BYTES.encode()]
+        assert bench.admin.repo("GET", f"/{proxy}/a", None, {"Accept": JSON}).status >= 400
+
+
 def test_a_variant_outlasts_the_first_copy_but_not_a_block(bench):
     proxy = bench.proxy("file")
     bench.up.faults["assets/8"] = echo({"Vary": "Accept"})
@@ -163,6 +196,20 @@ def test_links_point_at_the_repository_that_the_client_uses(bench):
         )
         assert bench.follow(f"{base}/repos/1/releases?page=2").body == b"second"
     assert up.count("api/releases") == 1
+
+
+def test_links_reveal_no_token_in_a_path(bench):
+    proxy, up = bench.proxy("file", "/SECRET"), bench.up
+    up.files.update({"SECRET/list": b"first", "signed/SECRET2/tool": b"program"})
+    up.headers["SECRET/list"] = {
+        "Link": '<https://public.example/SECRET/list?page=2>; rel="next", '
+        f'</v2/SECRET/list>; rel="alternate", </docs>; rel="help"; anchor="{up.url}/SECRET/list"'
+    }
+    next_page = f'<http://127.0.0.1:{bench.node.port}/{proxy}/list?page=2>; rel="next"'
+    assert get(bench, proxy, "list").headers["Link"] == next_page
+    up.faults["SECRET/tool"] = up.redirect("/signed/SECRET2/tool")
+    up.headers["signed/SECRET2/tool"] = {"Link": '<tool.meta4>; rel="describedby"'}
+    assert "Link" not in get(bench, proxy, "tool").headers
 
 
 def test_a_proxy_that_ignores_queries_links_to_no_next_page(bench):

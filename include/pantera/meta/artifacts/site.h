@@ -22,5 +22,9 @@ const char **site_companions(struct meta_reader *r, struct arena *a, int64_t rep
 /* The paths of the former editions of `path`, the last replaced one first. Some may have been evicted. The
  * list ends with NULL. */
 const char **site_former_editions(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path);
+/* `copy` is the path of an edition of the checksum or signature `path`. Returns the path of the edition of
+ * its file that arrived with it. NULL: that is not known, or `path` describes no file. */
+const char *site_described_edition(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
+                                   const char *path, const char *copy);
 
 #endif
