@@ -6,6 +6,7 @@ The files for npm and Python are real packages, from wherever this machine's cli
 
 import os
 import re
+import shutil
 import subprocess
 import sys
 import uuid
@@ -277,6 +278,7 @@ def test_helm(site, tmp_path):
         )
         assert "version: 1.10.0" in helm("show", "chart", f"{role}/lib")
         site.block(written)
+        shutil.rmtree(tmp_path / "CACHE/content", ignore_errors=True)  # where Helm 4 keeps charts
         assert REASON in helm("pull", f"{role}/lib", ok=False)  # its copy of the index still has the version
         helm("repo", "update", role)
         assert "version: 1.9.0" in helm("show", "chart", f"{role}/lib")

@@ -290,11 +290,12 @@ class Go(Habits):
 
 
 class Helm(Habits):
-    format, proof = "helm", ".cache/helm/repository/{}-1.0.0.tgz"
+    format, proof = "helm", "rendered/{}/templates/cm.yaml"
 
     def prepare(self, w):
         """`helm template` is `helm install` without a cluster."""
-        w.program("helm", f'exec {helm_program()} "${{@/#install/template}}"')
+        render = f'[ "$1" != install ] || set -- template "${{@:2}}" --output-dir {w.home}/rendered'
+        w.program("helm", f'{render}; exec {helm_program()} "$@"')
 
     def words(self, package):
         return super().words(package) | {"FILE": "chart.tgz"}
