@@ -178,7 +178,8 @@ static json_t *event_json(const struct audit_row *row, enum permission *ret_need
             json_stringn(row->resource, path ? (size_t)(path - row->resource) : strlen(row->resource)));
         if (path)
             json_object_set_new(data, is_match(row) ? "name" : "path", json_string(path + 1));
-        if (is_match(row) || strcmp(row->action, "version.publish") == 0)
+        if (is_match(row) || strcmp(row->action, "version.publish") == 0 ||
+            strcmp(row->action, "cooldown.fix") == 0)
             json_object_update_new(data, json_loads(row->after, 0, NULL));
     }
     json_t *files = strcmp(type, "artifact_deleted") == 0 ? before : after;

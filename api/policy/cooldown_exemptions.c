@@ -7,6 +7,7 @@
 #include "api/advice.h"
 #include "api/internal.h"
 #include "api/policy/exception_targets.h"
+#include "api/policy/exceptions.h"
 #include "api/repositories/repositories.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
@@ -111,7 +112,7 @@ static void created(struct http_request *req, json_t *result)
     reply_done(req, 201, json_incref(result));
 }
 
-void cooldown_exemptions_post(struct http_request *req)
+void exemption_create(struct http_request *req, exception_created_fn *then)
 {
     json_t *body = req->call->body;
     int64_t until;
@@ -130,8 +131,13 @@ void cooldown_exemptions_post(struct http_request *req)
                           json_pack("{s:s*, s:s*, s:s, s:s, s:s, s:I, s:s}", "repo", repo, "type", type,
                                     "package", package, "version", version ? version : "*", "reason", reason,
                                     "until_ms", (json_int_t)until, "by", principal_of(req)->name),
-                          (struct exception_scope){ exception_needs_cooldown, package }, created);
+                          (struct exception_scope){ exception_needs_cooldown, package }, then);
     }
+}
+
+void cooldown_exemptions_post(struct http_request *req)
+{
+    exemption_create(req, created);
 }
 
 /* --- deleting an exemption --- */

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Exceptions from the policy: releases of single versions, and waivers of advisories. */
+#include "api/policy/exceptions.h"
+
 #include <string.h>
 
 #include "api/policy/exception_targets.h"
@@ -74,56 +76,78 @@ void releases_get(struct http_request *req)
     reply_json(req, 200, api_page_json(&list.page, list.items, list.total));
 }
 
-struct malware_search {
+struct block_search {
     struct arena *arena;
     const struct repo *repo;
     struct written package, stem;
-    const char *reason;
     bool is_third_party;
+    struct version_block *found;
+    unsigned count;
 };
 
 static void on_block(const struct block *b, void *arg)
 {
-    struct malware_search *s = arg;
-    bool is_malware = block_is_from_feed(b) || strcasestr(b->reason, "malicious");
+    struct block_search *s = arg;
     bool is_of_stem = s->stem.name && strcmp(b->key, s->stem.name) == 0;
     const char *version = is_of_stem ? s->stem.versions : s->package.versions;
 
-    if (is_malware && is_active(b->until_ms) && block_applies(b, s->repo->id, s->is_third_party) &&
-        range_blocks(package_rules(s->arena, b->kind, b->key), b->versions, version))
-        s->reason = arena_strdup(s->arena, b->reason);
+    if (!is_active(b->until_ms) || !block_applies(b, s->repo->id, s->is_third_party) ||
+        !range_blocks(package_rules(s->arena, b->kind, b->key), b->versions, version))
+        return;
+    s->found = arena_grow(s->arena, s->found, s->count, sizeof *s->found);
+    s->found[s->count++] =
+        (struct version_block){ .id = b->id,
+                                .created_ms = b->created_ms,
+                                .reason = arena_strdup(s->arena, b->reason),
+                                .is_malware = block_is_from_feed(b) || strcasestr(b->reason, "malicious") };
 }
 
-static enum err malware_refuse(struct http_request *req, const struct repo *repo, json_t *args,
-                               struct why *why)
+unsigned version_blocks(struct http_request *req, const struct repo *repo, const char *key,
+                        const char *version, struct version_block **ret)
+{
+    struct block_search s = { .arena = &req->arena,
+                              .repo = repo,
+                              .package = { key, version },
+                              .stem = package_stem(&req->arena, repo->type, key),
+                              .is_third_party = config_is_third_party(repo->type, repo->settings) };
+
+    blocks_of_package(worker_of(req)->reader, repo->type, key, s.is_third_party, on_block, &s);
+    *ret = s.found;
+    return s.count;
+}
+
+static enum err override_check(struct http_request *req, const struct repo *repo, json_t *args,
+                               enum override_limit limit, struct why *why)
 {
     struct arena *a = &req->arena;
     json_t *plain = json_in(a, json_copy(args));
+    struct version_block *blocks;
     enum err e = unblock_make_plain(a, repo->type, plain, why);
 
     if (e != OK)
         return e;
     const char *key = package_key(a, repo->type, json_get_text(plain, "package"));
-    struct malware_search s = { .arena = a,
-                                .repo = repo,
-                                .package = { key, json_get_text(plain, "version") },
-                                .stem = package_stem(a, repo->type, key),
-                                .is_third_party = config_is_third_party(repo->type, repo->settings) };
-    blocks_of_package(worker_of(req)->reader, repo->type, key, s.is_third_party, on_block, &s);
-    if (s.reason)
+    unsigned count = version_blocks(req, repo, key, json_get_text(plain, "version"), &blocks);
+    for (unsigned i = 0; i < count; i++)
+        if (blocks[i].is_malware)
+            return fail_because(
+                why, ERR_CONFLICT, CAUSE_MALWARE,
+                "this version is blocked as malware (%.100s), so allowing it requires confirmation",
+                blocks[i].reason);
+    if (count > 0 && limit == OVERRIDES_NO_BLOCK)
         return fail_because(
-            why, ERR_CONFLICT, CAUSE_MALWARE,
-            "this version is blocked as malware (%.100s), so unblocking it requires confirmation", s.reason);
+            why, ERR_CONFLICT, CAUSE_BLOCKED,
+            "block %lld applies to this version (%.100s), so allowing it requires confirmation",
+            (long long)blocks->id, blocks->reason);
     return OK;
 }
 
-static json_t *release_args(struct http_request *req)
+static json_t *release_args(struct http_request *req, const char *repo)
 {
     json_t *body = req->call->body;
 
-    return json_pack("{s:s, s:s, s:s*, s:s}", "repo", req->params[0], "package",
-                     json_string_at(body, "artifact"), "version", json_string_at(body, "version"), "by",
-                     principal_of(req)->name);
+    return json_pack("{s:s, s:s, s:s*, s:s}", "repo", repo, "package", json_string_at(body, "artifact"),
+                     "version", json_string_at(body, "version"), "by", principal_of(req)->name);
 }
 
 struct member_search {
@@ -163,8 +187,8 @@ static bool release_is_needed(struct http_request *req, const struct repo *repo,
 }
 
 /* Of the repositories in which the release would be made. */
-static enum err targets_malware_refuse(struct http_request *req, const struct repository_row *named,
-                                       json_t *args, struct why *why)
+static enum err targets_override_check(struct http_request *req, const struct repository_row *named,
+                                       json_t *args, enum override_limit limit, struct why *why)
 {
     struct registry *r = worker_of(req)->registry;
     const struct repo *repo = registry_repo(r, named->name);
@@ -174,11 +198,12 @@ static enum err targets_malware_refuse(struct http_request *req, const struct re
         return fail(why, ERR_NOT_FOUND, "'%.100s' was deleted", named->name);
     for (const struct repo **m = registry_members(r, &req->arena, repo, REPO_GROUP); *m && e == OK; m++)
         if (*m == repo || release_is_needed(req, *m, args))
-            e = malware_refuse(req, *m, args, why);
+            e = override_check(req, *m, args, limit, why);
     return e;
 }
 
-void cooldown_unblock_post(struct http_request *req)
+void release_create(struct http_request *req, const char *name, enum override_limit limit,
+                    exception_created_fn *then)
 {
     json_t *body = req->call->body;
     struct repository_row repo;
@@ -186,22 +211,30 @@ void cooldown_unblock_post(struct http_request *req)
     int64_t until_ms;
     enum err e = OK;
 
-    if (!api_repository(req, req->params[0], &repo) || !end_read(req, &until_ms))
+    if (!api_repository(req, name, &repo) || !end_read(req, &until_ms))
         return;
-    json_t *args = json_in(&req->arena, release_args(req));
+    json_t *args = json_in(&req->arena, release_args(req, name));
     if (*json_get_text(body, "reason"))
         json_object_set(args, "reason", json_object_get(body, "reason"));
     if (until_ms)
         json_object_set_new(args, "until_ms", json_integer(until_ms));
-    if (json_is_true(json_object_get(body, "unless_malware")))
-        e = targets_malware_refuse(req, &repo, args, &why);
+    if (limit != OVERRIDES_ALL_BLOCKS)
+        e = targets_override_check(req, &repo, args, limit, &why);
     if (e == OK && meta_reader_schema(worker_of(req)->reader) < V0_3)
         e = unblock_make_plain(&req->arena, repo.type, args, &why);
     const struct exception_scope scope = { release_is_needed, json_string_at(body, "artifact") };
     if (e == OK)
-        exception_propose(req, "cooldown.unblock", json_deep_copy(args), scope, api_done_204);
+        exception_propose(req, "cooldown.unblock", json_deep_copy(args), scope, then);
     else
         reply_refuse(req, e, &why);
+}
+
+void cooldown_unblock_post(struct http_request *req)
+{
+    bool spares_malware = json_flag_at(req->call->body, "unless_malware");
+
+    release_create(req, req->params[0], spares_malware ? OVERRIDES_NO_MALWARE : OVERRIDES_ALL_BLOCKS,
+                   api_done_204);
 }
 
 static void on_own_release(const struct released *r, void *search)
@@ -228,7 +261,7 @@ void cooldown_unrelease_post(struct http_request *req)
     struct repository_row repo;
 
     if (api_repository(req, req->params[0], &repo))
-        exception_propose(req, "cooldown.unrelease", release_args(req),
+        exception_propose(req, "cooldown.unrelease", release_args(req, req->params[0]),
                           (struct exception_scope){ has_release }, api_done_204);
 }
 
@@ -292,7 +325,7 @@ static bool can_use_waiver(struct http_request *req, const char *name)
     return waiver_is_needed(req, repo, NULL);
 }
 
-void waivers_post(struct http_request *req)
+void waiver_create(struct http_request *req, exception_created_fn *then)
 {
     json_t *body = req->call->body;
     const char *repo = json_string_at(body, "repo");
@@ -313,13 +346,18 @@ void waivers_post(struct http_request *req)
                          "'repo' must be a proxy, or a repository with an advisory or pull rule");
     else if (found.count && found.items->is_malware)
         reply_fail_text(req, ERR_BAD_REQUEST,
-                        "a waiver cannot lift a malware block; unblock the version instead");
+                        "this advisory reports malware; allow a single version instead");
     else
         exception_propose(req, "waiver.add",
                           json_pack("{s:s, s:s*, s:s, s:I, s:s}", "advisory", advisory, "repo", repo,
                                     "reason", json_get_text(body, "reason"), "until_ms", (json_int_t)until_ms,
                                     "by", principal_of(req)->name),
-                          (struct exception_scope){ waiver_is_needed }, waiver_created);
+                          (struct exception_scope){ waiver_is_needed }, then);
+}
+
+void waivers_post(struct http_request *req)
+{
+    waiver_create(req, waiver_created);
 }
 
 void waivers_delete(struct http_request *req)

@@ -3,7 +3,6 @@
  * stored_version_verdict, as those of package pages do. */
 #include "api/repository_port/explain_policy.h"
 
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -19,6 +18,7 @@
 #include "pantera/registry/verdict.h"
 #include "pantera/registry/recorded_owner.h"
 #include "pantera/reply/explain.h"
+#include "pantera/reply/held.h"
 #include "pantera/meta/policy/range.h"
 #include "pantera/meta/policy/third_party.h"
 
@@ -85,19 +85,15 @@ static void index_held_add(struct inquiry *q, const char *key)
     const char *held = q->req->explanation->held;
     char *lines = held ? arena_strdup(a, held) : NULL;
 
-    for (char *line; (line = strsep(&lines, "\n"));) {
-        int64_t repo_id = strtoll(line, &line, 10), released_ms = strtoll(line, &line, 10);
-        if (repo_id != q->member->id || *line != ' ')
+    for (struct held_version h; held_next(&lines, &h);) {
+        if (h.repo_id != q->member->id ||
+            (h.package && strcmp(package_key(a, q->member->type, h.package), key) != 0))
             continue;
-        char *space = strrchr(line, ' ');
-        *space = 0;
-        if (space != line && strcmp(package_key(a, q->member->type, line + 1), key) != 0)
-            continue;
-        if (released_ms == HELD_BY_OWNER)
+        if (h.released_ms == HELD_BY_OWNER)
             q->has_other_owner |=
-                q->version && version_is(format_rules(q->member->type), space + 1, q->version);
+                q->version && version_is(format_rules(q->member->type), h.version, q->version);
         else if (repository_kind(q->member) == REPO_PROXY)
-            held_add(q, space + 1, released_ms);
+            held_add(q, h.version, h.released_ms);
     }
 }
 

@@ -358,19 +358,58 @@ static void say_age(const struct policy_view *v, const struct cooldown_verdict *
         snprintf(ret, size, ", released %s ago", span(now - verdict->since_ms, time));
 }
 
+/* True if an advisory that rejects `version` is fixed in the higher version `candidate`. */
+static bool is_fix_of(const struct policy_view *v, struct arena *a, const char *version,
+                      const char *candidate)
+{
+    const struct meta_format *rules = type_rules(v->type);
+
+    for (const struct policy_block *b = v->blocks; b < v->blocks + v->block_count; b++) {
+        if (!b->fixes || !range_blocks(rules, b->versions, version))
+            continue;
+        for (char *fixes = arena_strdup(a, b->fixes); fixes;)
+            if (version_is(rules, candidate, strsep(&fixes, " ")) &&
+                rules->version_compare(candidate, version) > 0)
+                return true;
+    }
+    return false;
+}
+
+/* The message's part about a fix that the user cannot install either; or "". */
+static const char *waiting_fix_text(const struct policy_view *v, struct arena *a, const char *version,
+                                    int64_t now)
+{
+    char date[32];
+
+    for (const struct policy_row *row = v->rows; row && row < v->rows + v->count; row++) {
+        if (!row->by_age || row->seen_ms || !is_fix_of(v, a, version, row->version))
+            continue;
+        struct cooldown_verdict verdict = policy_verdict_of(v, row->version, 0, NULL, now);
+        if (!verdict.allowed && verdict.since_ms)
+            return arena_printf(a, "; the fix %.30s is in cooldown%s%.10s, but can be allowed", row->version,
+                                verdict.until_ms ? " until " : "",
+                                verdict.until_ms ? clock_rfc3339(verdict.until_ms, date) : "");
+    }
+    return "";
+}
+
 /* Refuses with the words of the block's author. They get the room that the other parts leave, because a
  * shortened name or version would be another one. */
-static enum err block_refuse(struct why *why, const char *package, const char *version, const char *whom,
-                             const struct cooldown_verdict *verdict)
+static enum err block_refuse(struct why *why, const struct policy_view *v, const char *package,
+                             const char *version, const char *whom, const struct cooldown_verdict *verdict)
 {
-    char head[180], tail[48], date[32];
+    char head[180], tail[140], date[32];
+    struct arena a;
     int used = snprintf(head, sizeof head, "%.80s%s%.60s is blocked%s%.10s: ", package, *version ? " " : "",
                         version, verdict->until_ms ? " until " : "",
                         verdict->until_ms ? clock_rfc3339(verdict->until_ms, date) : "");
 
-    used += snprintf(tail, sizeof tail, "; ask %.40s", whom);
-    return fail(why, ERR_FORBIDDEN, "%s%.*s%s", head, (int)sizeof why->text - 1 - used, verdict->reason,
-                tail);
+    arena_init(&a);
+    used +=
+        snprintf(tail, sizeof tail, "%s; ask %.40s", waiting_fix_text(v, &a, version, clock_wall_ms()), whom);
+    arena_release(&a);
+    int room = (int)sizeof why->text - 1 - used;
+    return fail(why, ERR_FORBIDDEN, "%s%.*s%s", head, room > 0 ? room : 0, verdict->reason, tail);
 }
 
 enum err policy_refuse(struct why *why, const struct policy_view *v, const char *package, const char *version,
@@ -381,7 +420,7 @@ enum err policy_refuse(struct why *why, const struct policy_view *v, const char 
     const char *whom = v->contact ? v->contact : "an administrator";
 
     if (!verdict->since_ms)
-        return block_refuse(why, package, version, whom, verdict);
+        return block_refuse(why, v, package, version, whom, verdict);
     say_age(v, verdict, now, age, sizeof age);
     if (verdict->until_ms)
         snprintf(until, sizeof until, ", %s left, until %s", span(verdict->until_ms - now, left),

@@ -135,6 +135,7 @@ static void refusals_load(struct policy_view *v, struct meta_reader *r, const st
             .versions = arena_strdup(&v->arena, all.items[i].versions),
             .spared = arena_strdup_or_null(&v->arena, all.items[i].spared),
             .reason = arena_strdup(&v->arena, all.items[i].reason),
+            .fixes = arena_strdup(&v->arena, all.items[i].fixes),
             .created_ms = COOLDOWN_FOREVER_MS, /* so that no release overrules it */
             .until_ms = COOLDOWN_FOREVER_MS,
         };

@@ -23,6 +23,7 @@ struct policy_block { /* a block of the package (meta/policy/block.h), or an adv
     const char *key, *versions, *reason;
     int64_t created_ms, until_ms;
     const char *spared; /* the range that passes nevertheless, or NULL */
+    const char *fixes;  /* of an advisory: the fixed versions, between blanks. NULL in the sandbox */
 };
 struct policy_date { /* of a file that a proxy has stored */
     const char *version, *path;

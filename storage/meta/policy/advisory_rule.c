@@ -113,6 +113,7 @@ static void refusal_add(struct meta_reader *r, struct arena *a, const struct adv
         .id = f->id,
         .key = key,
         .reason = refusal_reason(a, f),
+        .fixes = f->fixes,
         .versions = f->versions,
         .spared = spared.length ? spared.text : NULL,
     };

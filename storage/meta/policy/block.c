@@ -106,6 +106,19 @@ static struct block row_read(struct sql *q, struct arena *a)
     };
 }
 
+void blocks_with_exemptions(struct meta_reader *r, void (*each)(const struct block *b, void *arg), void *arg)
+{
+    if (!blocks_ready(r))
+        return;
+    struct sql *q = sql_read(r, "SELECT " COLUMNS " FROM block WHERE " NOT_OF_FEED
+                                " AND length(exempt) > 1 ORDER BY created_ms");
+    while (sql_row(q)) {
+        struct block b = row_read(q, NULL);
+        each(&b, arg);
+    }
+    sql_end(q);
+}
+
 void blocks_of(struct meta_reader *r, const char *kind, const char *key,
                void (*each)(const struct block *b, void *arg), void *arg)
 {

@@ -29,6 +29,7 @@ bool advisory_rule_matches(const struct advisory_rule *rule, const struct findin
 
 struct advisory_refusal {
     const char *id, *key, *reason;
+    const char *fixes;             /* as in struct finding */
     const char *versions, *spared; /* plain ranges; `spared` may be NULL */
 };
 struct advisory_refusals {

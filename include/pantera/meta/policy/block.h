@@ -67,6 +67,8 @@ void blocks_of(struct meta_reader *r, const char *kind, const char *key,
  * synonym. */
 void blocks_of_package(struct meta_reader *r, const char *type, const char *key, bool is_third_party,
                        void (*each)(const struct block *b, void *arg), void *arg);
+/* The same for the blocks that people have added with exempt repositories. */
+void blocks_with_exemptions(struct meta_reader *r, void (*each)(const struct block *b, void *arg), void *arg);
 bool blocks_exist(struct meta_reader *r, const char *kind);
 
 /* Lists the newest first, with the names of exempt repositories. Strings are the arena's. `search`: in
