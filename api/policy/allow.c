@@ -63,7 +63,7 @@ static enum err only_proxy_choose(struct http_request *req, const char *family, 
 /* Removes the format from a subject such as "npm:left-pad" or a package URL, which other commands require.
  * `type` is that of the given repository, or NULL. Another format's name is part of the package's name, as in
  * the image "php:8". */
-static enum err format_remove(struct http_request *req, const char *type, struct why *why)
+static enum err format_strip(struct http_request *req, const char *type, struct why *why)
 {
     struct arena *a = &req->arena;
     json_t *body = req->call->body, *named;
@@ -169,7 +169,7 @@ void exceptions_post(struct http_request *req)
     json_object_set_new(body, "subject", json_string(subject));
     bool names_advisory =
         !json_string_at(body, "version") && is_advisory(req, json_get_text(body, "subject"));
-    enum err e = names_advisory ? OK : format_remove(req, repo.type, &why);
+    enum err e = names_advisory ? OK : format_strip(req, repo.type, &why);
     if (e != OK) {
         reply_fail(req, e, &why);
         return;

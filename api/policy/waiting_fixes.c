@@ -9,6 +9,7 @@
 #include "pantera/base/text.h"
 #include "pantera/format/policies.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/repositories/repository.h"
 #include "pantera/registry/reach.h"
 
 enum { FORMATS_SHOWN = 12 };
