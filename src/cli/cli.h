@@ -64,6 +64,7 @@ struct cli_command {
 
 int cli_main(int argc, char **argv, const char *commit); /* commit: for --version */
 const struct cli_command *cli_commands(unsigned *ret_count);
+const struct cli_command *cli_older_commands(unsigned *ret_count); /* they work, but are not offered */
 
 /* --- options --- */
 const char *cli_option(const struct cli *cli, const char *name); /* NULL: not given */
@@ -124,6 +125,8 @@ void cli_warn(struct cli *cli, const json_t *warnings); /* prints those texts th
 int cli_exit_code(int status);                          /* for an HTTP status, or 0 for no response */
 /* All items of a list, from as many pages as there are; with --page or --size, only that page. */
 json_t *cli_pages(struct cli *cli, const char *path, int *ret_exit);
+/* Shows those items with cli_show, and passes on --search. */
+int cli_pages_show(struct cli *cli, const char *path, const char *const columns[]);
 void cli_page_say(const json_t *page); /* tells which page this is, unless it is the only one */
 const char *cli_escape(struct cli *cli, const char *segment); /* for a path or a query */
 /* "/COLLECTION/NAME" and `rest`, with the name escaped. */
@@ -197,6 +200,7 @@ int cli_job_started(struct cli *cli, const char *path, json_t *body);
 /* --- the commands --- */
 #define CLI(noun, verb, words, least, most, options, signed_in, run, summary, example)                       \
     int run(struct cli *cli, int argc, char **argv);
+#include "src/cli/older_commands.def"
 #include "src/cli/commands.def"
 
 #endif

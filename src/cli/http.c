@@ -307,3 +307,11 @@ json_t *cli_pages(struct cli *cli, const char *path, int *ret_exit)
             return items;
     }
 }
+
+int cli_pages_show(struct cli *cli, const char *path, const char *const columns[])
+{
+    static const char *const names[] = { "search", "page", "size", NULL };
+    int code;
+    json_t *rows = cli_pages(cli, cli_query(cli, path, names), &code);
+    return rows ? cli_show(cli, rows, columns) : code;
+}

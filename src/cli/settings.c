@@ -57,14 +57,6 @@ int cli_settings_set(struct cli *cli, int argc, char **argv)
 
 /* --- cooldown --- */
 
-static int pages_show(struct cli *cli, const char *path, const char *const columns[])
-{
-    static const char *const names[] = { "search", "page", "size", NULL };
-    int code;
-    json_t *rows = cli_pages(cli, cli_query(cli, path, names), &code);
-    return rows ? cli_show(cli, rows, columns) : code;
-}
-
 int cli_cooldown_show(struct cli *cli, int argc, char **argv)
 {
     return cli_get(cli, "/cooldown/config", NULL, NULL);
@@ -77,10 +69,20 @@ int cli_cooldown_set(struct cli *cli, int argc, char **argv)
 
 int cli_cooldown_blocked(struct cli *cli, int argc, char **argv)
 {
-    return pages_show(cli, "/cooldown/blocked",
-                      (const char *const[]){ "REPOSITORY:repo", "PACKAGE:package_name", "VERSION:version",
-                                             "UNTIL:blocked_until", "REASON:reason", NULL });
+    return cli_pages_show(cli, "/cooldown/blocked",
+                          (const char *const[]){ "REPOSITORY:repo", "PACKAGE:package_name", "VERSION:version",
+                                                 "UNTIL:blocked_until", "REASON:reason", NULL });
 }
+
+int cli_cooldown_fixes(struct cli *cli, int argc, char **argv)
+{
+    return cli_pages_show(cli, "/cooldown/fixes",
+                          (const char *const[]){ "PACKAGE:package", "FIX:version", "SEVERITY:severity",
+                                                 "ADVISORIES:advisories", "DOWNLOADED:downloaded",
+                                                 "UNTIL:until", "TO ALLOW IT:command", NULL });
+}
+
+/* --- the rows of older_commands.def --- */
 
 int cli_cooldown_release(struct cli *cli, int argc, char **argv)
 {
@@ -105,10 +107,10 @@ int cli_cooldown_release(struct cli *cli, int argc, char **argv)
 
 int cli_cooldown_releases(struct cli *cli, int argc, char **argv)
 {
-    return pages_show(cli, "/cooldown/releases",
-                      (const char *const[]){ "REPOSITORY:repo", "PACKAGE:package", "VERSION:version",
-                                             "ACTIVE:active", "UNTIL:expires", "BY:created_by",
-                                             "REASON:reason", NULL });
+    return cli_pages_show(cli, "/cooldown/releases",
+                          (const char *const[]){ "REPOSITORY:repo", "PACKAGE:package", "VERSION:version",
+                                                 "ACTIVE:active", "UNTIL:expires", "BY:created_by",
+                                                 "REASON:reason", NULL });
 }
 
 int cli_cooldown_unrelease(struct cli *cli, int argc, char **argv)
@@ -119,9 +121,9 @@ int cli_cooldown_unrelease(struct cli *cli, int argc, char **argv)
 
 int cli_cooldown_exemptions(struct cli *cli, int argc, char **argv)
 {
-    return pages_show(cli, "/cooldown/exemptions",
-                      (const char *const[]){ "ID:id", "REPOSITORY:repo", "PACKAGE:package", "VERSION:version",
-                                             "UNTIL:expires", "REASON:reason", NULL });
+    return cli_pages_show(cli, "/cooldown/exemptions",
+                          (const char *const[]){ "ID:id", "REPOSITORY:repo", "PACKAGE:package",
+                                                 "VERSION:version", "UNTIL:expires", "REASON:reason", NULL });
 }
 
 int cli_cooldown_exempt(struct cli *cli, int argc, char **argv)
@@ -136,14 +138,12 @@ int cli_cooldown_unexempt(struct cli *cli, int argc, char **argv)
     return cli_do(cli, "DELETE", cli_path(cli, "cooldown/exemptions", argv[0], ""), NULL);
 }
 
-/* --- the rule for advisories --- */
-
 int cli_advisory_waivers(struct cli *cli, int argc, char **argv)
 {
-    return pages_show(cli, "/waivers",
-                      (const char *const[]){ "ID:id", "ADVISORY:advisory", "PACKAGES:packages",
-                                             "REPOSITORY:repo", "ACTIVE:active", "UNTIL:expires",
-                                             "REASON:reason", NULL });
+    return cli_pages_show(cli, "/waivers",
+                          (const char *const[]){ "ID:id", "ADVISORY:advisory", "PACKAGES:packages",
+                                                 "REPOSITORY:repo", "ACTIVE:active", "UNTIL:expires",
+                                                 "REASON:reason", NULL });
 }
 
 int cli_advisory_waive(struct cli *cli, int argc, char **argv)

@@ -72,7 +72,7 @@ void scanner_open(struct scanner *s)
     for (char **entry = environ; *entry; entry++)
         if (scan_tool_may_filter_by(s->tool, *entry))
             cli_say("warning: %s will run without %.*s, because that variable could hide findings from the "
-                    "report. To ignore a finding, use `pantera advisory waive`",
+                    "report. To ignore a finding, use `pantera allow --finding`",
                     s->tool->name, (int)strcspn(*entry, "="), *entry);
     for (size_t i = 0; i < SCANNER_SIGNALS; i++) {
         struct sigaction former;

@@ -170,7 +170,9 @@ static void command_refuse(struct cli *cli, const char *noun, const char *verb)
 {
     const char *verbs = noun_verbs(cli, noun), *meant;
 
-    if (!*verbs) {
+    if (noun_is_older(noun)) {
+        cli_say("%s requires a subcommand: create, list, show or delete; " OLDER_ADVICE, noun);
+    } else if (!*verbs) {
         meant = command_suggest_for_verb(cli, noun, verb);
         if (!meant)
             meant = command_word_suggest(NULL, noun);
@@ -231,7 +233,7 @@ static void version_split(struct arena *a, const struct cli_command *command, st
 const struct cli_command *arguments_take_command(struct cli *cli, struct arguments *arguments)
 {
     const char *noun = arguments->words[0], *verb = arguments->count > 1 ? arguments->words[1] : NULL;
-    bool has_verb = verb && *noun_verbs(cli, noun);
+    bool has_verb = verb && (*noun_verbs(cli, noun) || noun_is_older(noun));
     const struct cli_command *command = command_find(noun, has_verb ? verb : NULL);
 
     if (command) {

@@ -64,6 +64,7 @@ static const struct {
     { "cooldown unrelease", "Removed the policy exception for {2} {3} in {1}." },
     { "cooldown exempt", "Exempted {1} from the cooldown in {2:all repositories}." },
     { "cooldown unexempt", "Deleted the exemption {1}." },
+    { "exception remove", "Removed the exception {1}." },
     { "rate set", "Set the rate limit of {1} to {2} requests per minute." },
     { "rate unset", "Reset the rate limit for {1} to the default." },
     { "backup allow-deletions", "This cluster can delete objects again." },

@@ -74,6 +74,8 @@ void help_overview(FILE *out)
 static void command_explain(struct cli *cli, const struct cli_command *command)
 {
     printf("usage: %s\n\n%s.\n", command_line(cli, command, command->words), command->summary);
+    if (command_is_older(command))
+        puts("This command still works, but " OLDER_ADVICE ".");
     if (*command_aliases(&cli->arena, command))
         printf("Also available as: %s.\n", command_aliases(&cli->arena, command));
     options_print(cli, "options", command->options, command->noun);
@@ -124,11 +126,11 @@ static json_t *options_json(const char *list, const char *noun)
 static void commands_print_json(struct cli *cli, const char *noun, const struct cli_command *only)
 {
     json_t *rows = json_array();
-    unsigned count;
-    const struct cli_command *commands = cli_commands(&count);
+    unsigned count = 1;
+    const struct cli_command *commands = only ? only : cli_commands(&count);
 
     for (const struct cli_command *command = commands; command < commands + count; command++)
-        if (only ? command == only : !noun || strcmp(command->noun, noun) == 0)
+        if (only || !noun || strcmp(command->noun, noun) == 0)
             json_array_append_new(rows,
                                   json_pack("{s:s, s:s, s:s, s:o, s:s}", "name", command_name(cli, command),
                                             "arguments", command->words, "summary", command->summary,
@@ -143,6 +145,8 @@ int help_show(struct cli *cli, struct arguments *topic)
     const char *noun = topic->count ? topic->words[0] : NULL;
     const struct cli_command *command = NULL;
 
+    if (topic->count == 1 && noun_is_older(noun))
+        noun = "exception";
     if (noun && (topic->count > 1 || !*noun_verbs(cli, noun))) {
         command = arguments_take_command(cli, topic);
         if (!command)

@@ -32,10 +32,10 @@ static const struct noun_row {
 
     GROUP("Supply chain security"),
     NOUN("block", "Block packages, files and upstreams"),
-    NOUN("cooldown", "Hold back new upstream versions, or allow one early"),
-    NOUN("exemption", "Let packages skip the cooldown"),
+    NOUN("cooldown", "Hold back new upstream versions"),
     NOUN("advisory", "Import and look up vulnerability and malware advisories"),
-    NOUN("waiver", "Allow versions despite an advisory"),
+    COMMAND("allow"),
+    NOUN("exception", "List and remove the exceptions to the policy"),
     NOUN("affected", "Find out who downloaded a version, and what contains it"),
     NOUN("scan", "Scan container images with syft, Trivy or Grype"),
     NOUN("agent", "Track which images run on your clusters and hosts"),

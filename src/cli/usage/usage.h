@@ -54,6 +54,9 @@ void nouns_print(FILE *out);
 
 const char *verb_in_full(const char *verb);                                 /* "list" for "ls" */
 const struct cli_command *command_find(const char *noun, const char *verb); /* verb NULL: the noun alone */
+bool command_is_older(const struct cli_command *command);                   /* it is in older_commands.def */
+bool noun_is_older(const char *noun);                                       /* all its commands are */
+#define OLDER_ADVICE "`pantera allow` and `pantera exception` replace it"
 const char *verb_advice(const char *noun, const char *verb); /* why there is no such command, or NULL */
 const char *noun_alias(const char *noun, unsigned position); /* a verb; NULL after the last one */
 const char *command_aliases(struct arena *a, const struct cli_command *command); /* "role create", or "" */

@@ -22,7 +22,7 @@ from command_line import Cli, FAILED, NOT_FOUND, OK, SIGN_IN, TABLE, UNAVAILABLE
 
 OTHER = "Another-Pass-2!"
 # Commands that other files drive.
-SHOWN = ("file", "session", "provider", "storage", "exemption", "waiver")
+SHOWN = ("file", "session", "provider", "storage")
 ELSEWHERE = {**{f"{noun} show": "test_cli_verbs.py" for noun in SHOWN}, "convert": "test_setup_projects.py",
              "agent": "test_agent_program.py", "repo edit": "test_cli_changes.py",
              "migrate": "test_migrate.py", "export": "test_migrate.py", "status": "test_cli_status.py",
@@ -30,8 +30,8 @@ ELSEWHERE = {**{f"{noun} show": "test_cli_verbs.py" for noun in SHOWN}, "convert
              "version": "test_cli_usage.py", "config": "test_config_in_git.py",
              "scan": "test_scan_command.py", "go": "test_format_go_pack.py",
              "setup": "test_setup.py", "explain": "test_setup.py", "affected": "test_affected.py",
-             "advisory": "test_advisories.py", "cooldown releases": "test_advisory_rule.py",
-             "cooldown unrelease": "test_advisory_rule.py",
+             "advisory": "test_advisories.py", "cooldown fixes": "test_fix_drill.py",
+             "allow": "test_cli_allow.py", "exception": "test_cli_allow.py",
              "audit": "test_audit.py", "import": "test_import.py", "backup": "test_backup.py",
              "job": "test_backup.py", "check": "test_check.py", "block": "test_blocks.py",
              "read-only": "test_read_only.py", "retention": "test_retention.py",
