@@ -37,6 +37,7 @@ struct fix_search {
     struct meta_reader *reader; /* on the pool */
     enum err err;
     struct why why;
+    uint64_t exemptions_stamp;
     uint64_t pause_ms; /* before the next listing */
     struct marked_fix *marked;
     unsigned marked_count;
@@ -58,7 +59,7 @@ static struct {
 struct proxy {
     struct repository_row row;
     struct advisory_rule advisories;
-    const char *cooldown_text; /* its id and its cooldown, for the identity of candidates */
+    const char *cooldown_text; /* what its cooldown depends on, for the identity of candidates */
 };
 
 struct row_search {
@@ -126,8 +127,9 @@ static void proxy_candidates_add(const char *name, const char *type, void *arg)
     if (!rule.enabled)
         return;
     proxy.advisories = advisory_rule_read(proxy.row.id, proxy.row.type, repo_settings_of(a, config));
-    proxy.cooldown_text = arena_printf(a, "%lld %lld %lld %d", (long long)proxy.row.id,
-                                       (long long)rule.age_ms, (long long)rule.frozen_ms, (int)rule.unknown);
+    proxy.cooldown_text =
+        arena_printf(a, "%lld %lld %lld %d %llu", (long long)proxy.row.id, (long long)rule.age_ms,
+                     (long long)rule.frozen_ms, (int)rule.unknown, (unsigned long long)s->exemptions_stamp);
     const json_t *keys = fixable_keys(s->reader, a, &proxy.advisories), *key;
     size_t i;
     json_array_foreach (keys, i, key)
@@ -172,7 +174,8 @@ static void check_postpone(const struct candidate *c, uint64_t delay_ms)
 static void fix_mark_if_waiting(struct fix_search *s, const struct repo *repo, const char *version,
                                 int64_t released_ms)
 {
-    const struct needed_fix *fix = &s->candidates[s->next - 1].fix;
+    const struct candidate *c = &s->candidates[s->next - 1];
+    const struct needed_fix *fix = &c->fix;
     struct arena *a = &s->run->arena;
     struct cooldown_verdict verdict;
 
@@ -185,6 +188,7 @@ static void fix_mark_if_waiting(struct fix_search *s, const struct repo *repo, c
         "{s:I, s:s, s:s, s:s, s:I, s:I, s:o}", "repo_id", (json_int_t)repo->id, "package", fix->package,
         "version", version, "reason", verdict.reason, "released_ms", (json_int_t)verdict.since_ms, "until_ms",
         (json_int_t)verdict.until_ms, "data", waiting_fix_json(a, repo->name, fix, version, &verdict));
+    json_object_del(history.due_ms, c->identity); /* The mark may fail, or go with an exception. */
     periodic_propose(s->run, "cooldown.fix", args, candidate_next);
 }
 
@@ -304,7 +308,9 @@ void waiting_fixes_find(struct periodic_run *run)
     }
     history.commit_stamp = commit_stamp;
     struct fix_search *s = run->state = arena_alloc(&run->arena, sizeof *s);
-    *s = (struct fix_search){ .run = run, .listener.context = run->worker };
+    *s = (struct fix_search){ .run = run,
+                              .exemptions_stamp = gen_get(GEN_POLICY, 0),
+                              .listener.context = run->worker };
     arena_on_release(&run->arena, request_end, s);
     work_submit_to(WORK_UPKEEP, &s->work, &run->worker->loop, candidates_list, on_listed);
 }

@@ -24,7 +24,7 @@ WITHOUT_REQUEST = {
         "deletion.give_way", "node.barrier", "owner.record", "manifest.served", "scim.settle"],
     "only a job or a sweep proposes it": [
         "job.run", "job.step", "job.end", "garbage.adopt", "retention.done", "deleted.lose", "repo.storage",
-        "advisory.report", "advisory.match", "advisories",
+        "advisory.report", "advisory.match", "advisories", "cooldown.fix",
         "contents.queue", "contents.put", "contents.sweep", "contents.queue anew", "summary.put",
         "blob.move", "rewrite.step", "unchanged"],
     "it needs a service account: test_config_plans.py has the request": [

@@ -105,6 +105,30 @@ def test_every_answer_follows_the_rule_and_its_waiver(place, name):
     assert s.statuses() == ONLY_THE_FIX
 
 
+@pytest.mark.parametrize("name", [name for name in ECOSYSTEMS if name != "conan"])  # see the manual
+def test_a_fix_in_cooldown_is_reported_until_someone_allows_it(place, name):
+    s = Scene(place, name)
+
+    def waiting():
+        fixes = s.admin.must("GET", "/cooldown/fixes?size=100")["items"]
+        return [fix for fix in fixes if fix["repository"] == s.proxy]
+
+    if ECOSYSTEMS[name][0] == "Maven":  # The release date is that of the POM.
+        artifact = s.package.partition(":")[2]
+        s.admin.repo("PUT", f"/{s.hosted}/org/example/{artifact}/1.4.0/{artifact}-1.4.0.pom", b"<project/>")
+    assert s.statuses(s.group, versions=["1.2.0"]) == [200]
+    s.admin.must("PATCH", s.path, {"repo": {"cooldown": {"duration": "P7D"}}})
+    s.rule(refuse_from="high")
+    [fix] = wait_until("the fix", waiting)
+    assert (fix["version"].lstrip("v"), fix["advisories"], fix["severity"]) == ("1.4.0", [s.id], "high")
+    rejection = s.kind.download(s.admin, s.group, *s.subject("1.2.0"))
+    assert rejection.status == 403 and b"1.4.0 is in cooldown until" in rejection.body
+    assert s.statuses() == [403, 403, 403]
+    s.admin.must("POST", "/exceptions", {"subject": fix["package"], "version": fix["version"],
+                                         "repo": s.group, "reason": "the fix"})
+    assert s.statuses(s.group) == ONLY_THE_FIX and not waiting()
+
+
 def test_the_choices_of_the_rule(place):
     s = Scene(place)
     s.rule(refuse_from="critical", refuse_unknown=True)

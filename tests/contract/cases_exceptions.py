@@ -51,3 +51,25 @@ def _(s):
     body = {"artifact": "worm", "version": "1", "unless_malware": True}
     s.expect(409, "POST", f"/repositories/{s.repo()}/cooldown/unblock", body)
     s.expect(204, "DELETE", f"/blocks/{block.json()['id']}")
+
+
+@case("POST /exceptions", "201, 400, 404, 409")
+def _(s):
+    body = {"subject": "tool", "version": "1", "repo": s.repo(), "reason": "needed"}
+    s.expect(400, "POST", "/exceptions", {"subject": "tool"})
+    s.expect(404, "POST", "/exceptions", {**body, "repo": "nonexistent"})
+    block = s.expect(201, "POST", "/blocks", {"format": "file", "package": "tool", "reason": "license"})
+    s.expect(409, "POST", "/exceptions", body)
+    s.expect(201, "POST", "/exceptions", {**body, "override_blocks": True})
+    s.expect(204, "DELETE", f"/blocks/{block.json()['id']}")
+
+
+@case("GET /exceptions", "200")
+def _(s):
+    s.expect(201, "POST", "/exceptions", {"subject": "CVE-2026-4", "reason": "not reachable"})
+    assert s.expect(200, "GET", "/exceptions?search=CVE-2026-4").json()["items"][0]["kind"] == "advisory"
+
+
+@case("GET /cooldown/fixes", "200")
+def _(s):
+    assert s.expect(200, "GET", "/cooldown/fixes").json()["items"] == []

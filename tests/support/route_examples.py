@@ -559,6 +559,7 @@ EXAMPLES = {
     "cooldown_unrelease_post": lambda s: Example(s.released),
     "affected_post": lambda s: Example({"questions": [{"q": "npm:a"}]}),
     "scans_put": lambda s: Example({"bomFormat": "CycloneDX"}),
+    "exceptions_post": lambda s: Example({"subject": s.new, **REASON}),
     "waivers_post": lambda s: Example({"advisory": s.new, **REASON}),
     "blocks_post": lambda s: Example({"format": "npm", "package": s.new, **REASON}),
     "blocks_put": Example({"reason": "another"}),

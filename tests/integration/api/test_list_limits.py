@@ -98,6 +98,7 @@ PROBES = [
     Probe("cooldown_exemptions_get", "size=100"),
     Probe("releases_get", "size=100"),
     Probe("waivers_get", "size=100"),
+    Probe("exceptions_get", "size=100"),
     Probe("advisories_get", outcome=STOPS),
     Probe("advisories_get", "package=npm:lib"),
     Probe("advisory_matches_get", outcome=STOPS, user="narrow"),
@@ -152,7 +153,7 @@ WITHOUT_LIMITS = {
         hosting_services_list hosting_domains_list hosting_deployments_list hosting_jobs_list
         hosting_runs_list hosting_replicas_list packyard_components_list scim_resource_types_get
         scim_schemas_get""",
-    "it has pages with a total of all matches": "image_workloads_get",
+    "it has pages with a total of all matches": "image_workloads_get cooldown_fixes_get",
     "it is documented as the most recent part of a log": """
         hosting_logs_get hosting_runs_log hosting_requests_list panguard_agents_get""",
 }

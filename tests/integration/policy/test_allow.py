@@ -1,0 +1,122 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One route makes every kind of exception, and one list shows and removes them."""
+import pytest
+
+from moving_names import NpmLatest
+from osv_feeds import CRITICAL, import_records, osv_record
+from pantera import PASSWORD, Client
+
+
+def listed(client):
+    return client.must("GET", "/exceptions?size=100")["items"]
+
+
+def remove(client, exception):
+    request = exception["remove"]
+    client.must(request["method"], request["path"], request.get("body"))
+
+
+@pytest.fixture(name="young")
+def _young(bench):
+    """The package `lib`, whose version 1.0.0 is a day old."""
+    package = NpmLatest(bench)
+    package.publish(1)
+    yield package
+    for exception in listed(bench.admin):
+        remove(bench.admin, exception)
+    bench.admin.must("DELETE", f"/repositories/{package.proxy}")
+
+
+def status(young):
+    return young.bench.admin.repo("GET", f"/{young.proxy}/lib/-/lib-1.0.0.tgz").status
+
+
+def allow(young, subject, **keys):
+    body = {"subject": subject, "repo": young.proxy, "reason": "urgent", **keys}
+    return young.bench.admin.api("POST", "/exceptions", body)
+
+
+@pytest.mark.parametrize(("subject", "keys", "kind"), [
+    ("lib@1.0.0", {}, "version"),
+    (" lib ", {"version": "v1.0.0"}, "version"),
+    ("npm:lib@1.0.0", {"repo": None}, "version"),
+    ("pkg:npm/lib@1.0.0", {}, "version"),
+    ("lib@1.0.0", {"repo": None}, "package"),
+    ("lib@^1.0", {}, "package"),
+    ("lib", {"version": "1.*"}, "package"),
+    ("l*", {"version": "1.0.0"}, "package"),
+    ("npm:lib", {}, "package"),
+])
+def test_what_is_allowed_is_served_until_its_exception_is_removed(bench, young, subject, keys, kind):
+    assert status(young) == 403
+    assert allow(young, subject, expires="2d", **keys).json()["kind"] == kind
+    assert status(young) == 200
+    exception = listed(bench.admin)[0]
+    assert exception["overrides"] == {"cooldown": True, "blocks": []} and exception["expires"]
+    assert (exception["kind"], exception["created_by"], exception["reason"]) == (kind, "admin", "urgent")
+    remove(bench.admin, exception)
+    assert status(young) == 403 and not listed(bench.admin)
+
+
+@pytest.mark.parametrize(("reason", "cause"), [("wrong license", "BLOCKED"), ("malicious code", "MALWARE")])
+def test_a_block_is_overridden_only_on_request(bench, young, reason, cause):
+    group = bench.repository("npm-group", members=[young.proxy])
+    bench.block(format="npm", package="lib", versions="<2", reason=reason)
+    for repo in (young.proxy, group):
+        refusal = allow(young, "lib@1.0.0", repo=repo)
+        assert (refusal.status, refusal.json()["cause"]) == (409, cause) and reason in refusal.json()["message"]
+    bench.admin.must("DELETE", f"/repositories/{group}")
+    assert allow(young, "lib", override_blocks=True).status == 400
+    assert allow(young, "lib").status == allow(young, "lib@1.0.0", repo=None).status == 201
+    assert status(young) == 403
+
+    assert allow(young, "lib@1.0.0", override_blocks=True).status == 201
+    assert status(young) == 200
+    first = bench.blocks[0]
+    bench.block(format="npm", package="lib", versions="1.0.0")
+    assert status(young) == 403
+    assert listed(bench.admin)[0]["overrides"] == {"cooldown": True, "blocks": [first]}
+
+
+def test_a_vulnerable_version_needs_its_advisory_allowed_too(bench, young):
+    young.change(advisories={"refuse_from": "high"})
+    import_records(bench.admin, osv_record("OURS-1", "lib", severity=CRITICAL))
+    response = allow(young, "lib@1.0.0")
+    assert "still rejects lib 1.0.0: VULNERABLE: OURS-1" in response.json()["warnings"][0]
+    assert status(young) == 403
+    assert allow(young, "OURS-1").json()["kind"] == "advisory"
+    assert status(young) == 200
+    assert listed(bench.admin)[0]["overrides"] == {"cooldown": False, "blocks": [], "advisory": "OURS-1"}
+
+
+def test_each_exempt_repository_of_a_block_is_an_exception(bench, young):
+    other = bench.repository("npm")
+    bench.block(format="npm", package="lib", exempt=[young.proxy, other])
+    exceptions = {exception["repo"]: exception for exception in listed(bench.admin)}
+    assert exceptions[other]["overrides"] == {"cooldown": False, "blocks": bench.blocks}
+    remove(bench.admin, exceptions[young.proxy])
+    assert [exception["id"] for exception in listed(bench.admin)] == [exceptions[other]["id"]]
+
+
+def test_a_format_without_a_repository_must_not_be_ambiguous(bench, young):
+    second = bench.proxy("npm")
+    refusal = allow(young, "npm:lib@1.0.0", repo=None)
+    assert refusal.status == 400 and second in refusal.json()["message"]
+    assert not listed(bench.admin)
+    bench.admin.must("DELETE", f"/repositories/{second}")
+
+
+def test_exceptions_need_the_right_to_read_their_repository(bench, young):
+    allow(young, "lib@1.0.0")
+    allow(young, "lib")
+    allow(young, "CVE-2026-1")
+    bench.block(format="npm", package="lib", exempt=[young.proxy])
+    permissions = {"api_cooldown_permissions": ["read", "write"]}
+    bench.admin.must("PUT", "/roles/stranger", {"permissions": permissions})
+    bench.admin.must("PUT", "/users/stranger", {"pass": PASSWORD, "roles": ["stranger"]})
+    stranger = Client(bench.node, "stranger", PASSWORD)
+    assert (len(listed(bench.admin)), listed(stranger)) == (4, [])
+    for body in ({"subject": "lib@2.0.0", "repo": young.proxy}, {"subject": "npm:lib@2.0.0"}, {"subject": "lib"},
+                 {"subject": "CVE-2026-2"}):
+        assert stranger.api("POST", "/exceptions", {**body, "reason": "mine"}).status in (400, 403, 404)
+    assert len(listed(bench.admin)) == 4
