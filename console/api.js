@@ -36,10 +36,11 @@ function reportWarnings(method, path, value, header) {
 }
 
 /**
- * @type {(method: string, path: string, body?: Json, headers?: object) => Promise<{value: Json, headers:
- *     Headers}>}
+ * With `isQuiet`, the server's warnings do not appear above the screen.
+ * @type {(method: string, path: string, body?: Json, headers?: object, isQuiet?: boolean) =>
+ *     Promise<{value: Json, headers: Headers}>}
  */
-export async function exchange(method, path, body, headers) {
+export async function exchange(method, path, body, headers, isQuiet) {
   const screen = currentPath();
   let response = await request(method, path, body, headers);
   if (response.status === 401 && !path.startsWith('/auth/token')) {
@@ -51,7 +52,7 @@ export async function exchange(method, path, body, headers) {
   const type = response.headers.get('Content-Type') ?? '';
   const value = type.startsWith('application/json') ? await response.json() : await response.text();
   if (!response.ok) throw new Failure(response.status, value?.message ?? response.statusText, value ?? {});
-  if (method !== 'GET' || screen === currentPath())
+  if (!isQuiet && (method !== 'GET' || screen === currentPath()))
     reportWarnings(method, path, value, response.headers.get('Pantera-Warning'));
   return {value, headers: response.headers};
 }

@@ -4,7 +4,7 @@ import {allPages, get} from './api.js';
 import {action, row, screen, tag} from './components.js';
 import {h} from './dom.js';
 import {form} from './form.js';
-import {releaseDialog} from './screens/policy/exceptions.js';
+import {allowDialog} from './screens/policy/allow.js';
 import {t, translated} from './texts.js';
 import {icon} from './ui/icons.js';
 import {card, notice} from './ui/parts.js';
@@ -26,7 +26,7 @@ const symbols = {
 };
 
 const repair = (reader, repository, {method, path, body}) => path.endsWith('/unblock') ?
-    releaseDialog(reader, repository, body.artifact, body.version) :
+    allowDialog(reader, {subject: body.artifact, version: body.version, repo: repository}) :
     reader.send(method, path, body);
 
 // A question that the server does not understand stays in the form.

@@ -20,8 +20,8 @@ import {aboutCard, stateTag} from './screens/package/about.js';
 import {versionActions} from './screens/package/actions.js';
 import {imageFacts, imageParts, manifestKindTag, shortName} from './screens/package/image.js';
 import {tagsCard} from './screens/package/tags.js';
-import {promotionWaiverDialog, releaseDialog, waiverDialog} from './screens/policy/exceptions.js';
-import {briefFindingTags, findingsCard} from './screens/policy/findings.js';
+import {allowContents, allowDialog} from './screens/policy/allow.js';
+import {blockedTag, briefFindingTags, findingsCard, isCooldown} from './screens/policy/findings.js';
 import {dateTime, number, size, t, translated, when} from './texts.js';
 import {command, copyField} from './ui/copy.js';
 import {formatBadge, formatOf} from './ui/formats.js';
@@ -31,26 +31,26 @@ import {card, notice} from './ui/parts.js';
 const VERSIONS_AT_FIRST = 6;
 
 // Why a version is blocked, for people; a list's own reason stays as it is.
-export const reasonText = (code) => translated(`reason.${code}`) ?? code;
+const reasonText = (code) => translated(`reason.${code}`) ?? code;
 
-// `release` lets a version pass the cooldown. A block has a reason of its own, and ends on the page of
-// blocks.
-function warning({blocked, state, reason}, waiting, release) {
+// `allow` lets a version pass the cooldown. A block has a reason of its own, and ends on the page of blocks.
+function warning({blocked, state, reason}, waiting, allow) {
   if (!blocked) return state && notice('warn', h('strong', null, t(state)), reason && `: ${reason}`);
-  const needsWaiver = blocked.reason.startsWith('VULNERABLE');
+  const isVulnerable = blocked.reason.startsWith('VULNERABLE');
+  const onlyWaits = isCooldown(blocked.reason);
   return notice(
-      waiting ? 'warn' : 'bad',
+      onlyWaits ? 'info' : 'bad',
       waiting &&
           h('p', null,
             t('package.waiting',
               {name: waiting.name, served: shortName(waiting.served), newest: shortName(waiting.newest)})),
-      h('p', null, h('strong', null, t('blocked')), `: ${reasonText(blocked.reason)}. `,
+      h('p', null, h('strong', null, t(onlyWaits ? 'held back' : 'blocked')),
+        `: ${reasonText(blocked.reason)}. `,
         blocked.until ? t('blocked.until', {when: when(blocked.until), date: dateTime(blocked.until)}) :
-                        t(needsWaiver ? 'blocked.waivable' : 'blocked.forever')),
-      release && !needsWaiver &&
-          (translated(`reason.${blocked.reason}`) ?
-               action(t('release'), release) :
-               h('a', {class: 'button', href: '/console/policy/blocks'}, t('package.to blocks'))));
+                        t(isVulnerable ? 'blocked.by advisory' : 'blocked.forever')),
+      allow && !isVulnerable &&
+          (onlyWaits ? action(t('allow'), allow) :
+                       h('a', {class: 'button', href: '/console/policy/blocks'}, t('package.to blocks'))));
 }
 
 const digests = (checksums) =>
@@ -63,7 +63,7 @@ const digests = (checksums) =>
 const fileRow = (repository, file, title) =>
     row(h('details', null,
           h('summary', null, title, ' ', h('small', null, size(file.size)),
-            file.blocked && [' ', tag(t('blocked'), 'bad', reasonText(file.blocked.reason))]),
+            file.blocked && [' ', blockedTag(file.blocked)]),
           h('p', {class: 'quiet'}, file.path), h('dl', null, digests(file.checksums))),
         h('a', {
           class: 'button quiet',
@@ -154,12 +154,12 @@ export async function packagePage([repository, name], query, reader) {
       await get(`${base}?version=${encodeURIComponent(shown)}`);
   const about = {...all, repository: member, actions, title};  // a group's versions can be in several members
   const version = {...listed, ...(image && imageFacts(image))};
-  const release = () => releaseDialog(reader, member, name, shown);
+  const allowVersion = () => allowDialog(reader, {subject: name, version: shown, repo: member});
   const isHosted = about.type === formatOf(about.type);
-  const waive = reader.may('api_cooldown_permissions', 'write') &&
+  const allowFinding = reader.may('api_cooldown_permissions', 'write') &&
       ((advisory, isOfContents) =>
-           (isOfContents ? promotionWaiverDialog(reader, advisory, formatOf(about.type)) :
-                           waiverDialog(reader, {advisory, repo: member})));
+           (isOfContents ? allowContents(reader, advisory, formatOf(about.type)) :
+                           allowDialog(reader, {subject: advisory, repo: member})));
   const startsWithTags = image && !query.has('version');
   query.set('version', shown);
   const {main, side} =
@@ -194,11 +194,11 @@ export async function packagePage([repository, name], query, reader) {
       startsWithTags &&
           h('div', {class: 'card-head'}, h('h2', {class: 'chips'}, about.title, ofVersion.beside),
             buttons(ofVersion.actions)),
-      warning(version, waiting, reader.may('api_cooldown_permissions', 'write') && release),
+      warning(version, waiting, reader.may('api_cooldown_permissions', 'write') && allowVersion),
       h('div', {class: 'columns package'},
         isInstallable && version.install?.length > 0 ?
             card({title: t('install'), actions: explain}, command(version.install.join('\n'))) :
             h('p', null, explain),
         h('aside', {'aria-label': t('package.about')}, aboutCard(repository, about, version), side),
-        h('div', null, findingsCard(version, waive, isHosted), running, main)));
+        h('div', null, findingsCard(version, allowFinding, isHosted), running, main)));
 }

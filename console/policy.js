@@ -18,7 +18,9 @@ import {
 } from './components.js';
 import {h} from './dom.js';
 import {form, formDialog} from './form.js';
-import {releaseDialog, waiverDialog} from './screens/policy/exceptions.js';
+import {fixesCard} from './screens/home/fixes.js';
+import {allowAnything, allowButton} from './screens/policy/allow.js';
+import {blockedTag} from './screens/policy/findings.js';
 import {rulePreview} from './screens/policy/preview.js';
 import {sourceTags, Stored} from './stored.js';
 import {dateTime, duration, t, translated} from './texts.js';
@@ -38,6 +40,8 @@ const subject = (title, version, ...note) =>
       h('small', null, note));
 const mayChange = (reader) => reader.may('api_cooldown_permissions', 'write');
 const hasEnd = (date) => date && !date.startsWith('9999');
+const pages = (path, text) => (last, n) =>
+    get(`${path}?size=100&page=${n}&search=${encodeURIComponent(text)}`);
 const until = (date) => hasEnd(date) && [' · ', t('ends'), ' ', time(date)];
 
 // A list in a card. It scrolls by itself, so that a long one does not hide the cards below it.
@@ -62,11 +66,8 @@ const refusedRow = (reader) => (item) => item.repo !== '*' &&
             h('a', {class: 'plain', href: packageUrl(item.repo, item.package_name, item.version)},
               item.package_name),
             item.version, refusalText(item)),
-        tag(item.repo),
-        mayChange(reader) &&
-            action(
-                t('release'), () => releaseDialog(reader, item.repo, item.package_name, item.version),
-                {kind: 'quiet', name: `${t('release')}: ${item.package_name} ${item.version}`}));
+        blockedTag(item), tag(item.repo),
+        allowButton(reader, {subject: item.package_name, version: item.version, repo: item.repo}));
 
 function refusalText({reason, blocked_until: end}) {
   const seconds = (new Date(end) - Date.now()) / 1000;
@@ -113,14 +114,12 @@ const blockRow = (reader, sourceTag) => (item) => {
                      item.package && tag(t('block.matches', {n: item.matches})),
       mayChange(reader) &&
           carefully(
-              t('unblock'), t('ask.unblock', {name}), remove,
-              {kind: 'quiet', name: `${t('unblock')}: ${name}`}));
+              t('remove block'), t('ask.remove block', {name}), remove,
+              {kind: 'quiet', name: `${t('remove block')}: ${name}`}));
 };
 
 export async function blocked(_, query, reader) {
-  const sourceTag = await sourceTags('block');
-  const pages = (path, text) => (last, n) =>
-      get(`${path}?size=100&page=${n}&search=${encodeURIComponent(text)}`);
+  const [sourceTag, fixes] = await Promise.all([sourceTags('block'), fixesCard(reader, 100)]);
   const lists = (text) => stacked(
       listCard(
           {title: 'blocks', lead: 'about blocks'},
@@ -132,75 +131,40 @@ export async function blocked(_, query, reader) {
               pages('/cooldown/blocked', text), refusedRow(reader),
               t(text ? 'none.results' : 'none.refused'))));
   return policyScreen(
-      reader, 'about blocked', adder('new block', newBlock, reader, 'first'),
+      reader, 'about blocked', adder('new block', newBlock, reader, 'first'), fixes,
       await filtered(t('filter.blocked'), lists, ({type}) => /block|released/.test(type)));
 }
 
 // --- the tab Exceptions ---
 
-const newExemption = async (reader) => formDialog(
-    {title: t('new exemption'), manual: 'docs/guide/cooldown.md#unblocking-and-exemptions'},
-    [
-      {name: 'package', type: 'text', required: true},
-      {name: 'version', type: 'text'},
-      {name: 'repo', type: 'word', values: (await get('/cooldown/overview')).repos.map((r) => r.name)},
-      {name: 'reason', type: 'text', required: true},
-      {name: 'expires', type: 'time'},
-    ],
-    (value) => reader.send('POST', '/cooldown/exemptions', value));
+const overrideTags = ({cooldown, advisory, blocks}) =>
+    [cooldown && tag(t('overrides.cooldown'), 'info'), advisory && tag(t('overrides.advisory'), 'warn'),
+     blocks.map((id) => tag(t('overrides.block', {id}), 'bad'))];
 
-const exemptionRow = (reader, sourceTag) => (item) => row(
-    badge(),
-    subject(
-        h('strong', null, item.package), item.version !== '*' && item.version, item.reason, ' · ',
-        t('by', {name: item.created_by ?? '?'}), until(item.expires)),
-    sourceTag(item.id), tag(item.repo ?? t('all repositories')), !item.active && tag(t('expired'), 'warn'),
-    mayChange(reader) &&
-        carefully(
-            t('delete'), t('ask.delete', {name: item.package}),
-            () => reader.send('DELETE', `/cooldown/exemptions/${item.id}`),
-            {kind: 'quiet', name: `${t('delete')}: ${item.package}`}));
-
-const exceptionRow = (reader, item, name, detail, takeBack) =>
-    row(badge(),
-        subject(
-            h('strong', null, name), detail, item.reason && `${item.reason} · `,
-            t('by', {name: item.created_by ?? '?'}), until(item.expires)),
-        tag(item.repo ?? t('all repositories')), !item.active && tag(t('expired'), 'warn'),
-        mayChange(reader) &&
-            carefully(
-                t('take back'), t('ask.take back', {name}), takeBack,
-                {kind: 'quiet', name: `${t('take back')}: ${name} ${detail}`}));
-
-const releaseRow = (reader) => (item) => exceptionRow(
-    reader, item, item.package, item.version,
-    () => reader.send(
-        'POST', `/repositories/${encodeURIComponent(item.repo)}/cooldown/unrelease`,
-        {artifact: item.package, version: item.version}));
-
-const waiverRow = (reader) => (item) => exceptionRow(
-    reader, item, item.advisory, item.packages.join(', ') || t('waiver.unknown'),
-    () => reader.send('DELETE', `/waivers/${item.id}`));
+const exceptionRow = (reader, sourceTag) => (item) => {
+  const name = [item.subject, item.version].filter(Boolean).join(' ');
+  const {method, path, body} = item.remove;
+  return row(
+      badge(),
+      subject(
+          h('strong', null, item.subject), item.version, item.reason && `${item.reason} · `,
+          t('by', {name: item.created_by ?? '?'}), until(item.expires)),
+      item.kind === 'package' && sourceTag(item.id.slice(1)), overrideTags(item.overrides),
+      tag(item.repo ?? t('all repositories')), !item.active && tag(t('expired'), 'warn'),
+      mayChange(reader) &&
+          carefully(
+              t('remove'), t('ask.remove exception', {name}), () => reader.send(method, path, body),
+              {kind: 'quiet', name: `${t('remove')}: ${name}`}));
+};
 
 export async function exceptions(_, query, reader) {
-  const list = (path, line, empty) => endless((last, n) => get(`${path}?size=100&page=${n}`), line, t(empty));
   const sourceTag = await sourceTags('exemption');
-  const cards = stacked(
-      listCard(
-          {
-            title: 'exemptions',
-            lead: 'about exemptions',
-            actions: adder('new exemption', newExemption, reader)
-          },
-          list('/cooldown/exemptions', exemptionRow(reader, sourceTag), 'none.exemptions')),
-      listCard(
-          {title: 'releases', lead: 'about releases'},
-          list('/cooldown/releases', releaseRow(reader), 'none.releases')),
-      listCard(
-          {title: 'waivers', lead: 'about waivers', actions: adder('new waiver', waiverDialog, reader)},
-          list('/waivers', waiverRow(reader), 'none.waivers')));
-  await cards.first;
-  return policyScreen(reader, 'about exceptions', null, cards.element);
+  const list = (text) => endless(
+      pages('/exceptions', text), exceptionRow(reader, sourceTag),
+      t(text ? 'none.results' : 'none.exceptions'));
+  return policyScreen(
+      reader, 'about exceptions', adder('allow', allowAnything, reader, 'first'),
+      await filtered(t('filter.exceptions'), list, ({type}) => /block|released/.test(type)));
 }
 
 // --- the tab Rules ---

@@ -12,6 +12,9 @@ import {allRepositories, mayCreate, quickstartButton} from '../repositories/over
 import {continuousFigure, continuousStatus} from '../system/continuous.js';
 
 import {attention} from './attention.js';
+import {fixesCard} from './fixes.js';
+
+const FIXES_SHOWN = 5;
 
 /** @type {(items: Json[], key: string) => number} */
 const sum = (items, key) => items.reduce((total, item) => total + item[key], 0);
@@ -129,11 +132,12 @@ function largest(top) {
 /** @type {ScreenMaker} */
 export async function home(_, query, reader) {
   const week = query.get('period') === '7d';
-  const [stats, {data}, all, continuous] = await Promise.all([
+  const [stats, {data}, all, continuous, fixes] = await Promise.all([
     get('/dashboard/stats'),
     get(`/dashboard/traffic?period=${week ? '7d' : '24h'}`),
     allRepositories(reader),
     continuousStatus(reader),
+    fixesCard(reader, FIXES_SHOWN),
   ]);
   const problems = await attention(all, stats, continuous, reader);
   // The first steps would make repositories, and a restore refuses a cluster that has any.
@@ -147,6 +151,6 @@ export async function home(_, query, reader) {
         lead: t(week ? 'about week' : 'about day'),
         actions: mayCreate(reader) && quickstartButton(true)
       },
-      figures(stats, data, continuous, reader), chart(data, week),
+      fixes, figures(stats, data, continuous, reader), chart(data, week),
       grid(problems.card, largest(stats.top_repos)));
 }

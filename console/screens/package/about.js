@@ -5,10 +5,11 @@ import {h} from '../../dom.js';
 import {number, size, t} from '../../texts.js';
 import {icon} from '../../ui/icons.js';
 import {card} from '../../ui/parts.js';
+import {blockedTag} from '../policy/findings.js';
 
 /** @type {(version: Json) => Content} */
 export function stateTag({blocked, blockedFiles, incomplete, state, reason}) {
-  if (blocked) return tag(t('blocked'), 'bad');
+  if (blocked) return blockedTag(blocked);
   if (blockedFiles) return tag(t('package.partly blocked'), 'bad');
   if (incomplete) return tag(t('package.incomplete'), 'warn', t('package.incomplete reason'));
   return state && tag(t(state), 'warn', reason);

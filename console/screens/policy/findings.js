@@ -5,6 +5,16 @@ import {h} from '../../dom.js';
 import {dateTime, t} from '../../texts.js';
 import {card, notice} from '../../ui/parts.js';
 
+/** A version in cooldown only has to wait, so it must not look like a threat. @param {string} reason */
+export const isCooldown = (reason) => ['TOO_YOUNG', 'UNKNOWN_AGE', 'FROZEN'].includes(reason);
+
+/** @type {(blocked: Json) => Content} */
+export const blockedTag = ({reason}) =>
+    (isCooldown(reason) ? tag(t('in cooldown'), 'info') : tag(t('blocked'), 'bad', reason));
+
+/** @param {string} severity */
+export const severityTone = (severity) => (['high', 'critical'].includes(severity) ? 'bad' : 'warn');
+
 /** @type {(item: Json) => string} */
 const fixText = ({fixed}) => (fixed ? t('finding.fixed in', {version: fixed}) : t('finding.no fix'));
 
@@ -24,9 +34,8 @@ const gapTag = ({contents}) => contents?.unchecked.length > 0 &&
 const detailText = (item) => (item.contents ? t('findings', {n: item.finding_count}) : fixText(item));
 
 /** @type {(item: Json) => Content} */
-const severityTag = (item) => item.severity &&
-    tag(t(`value.${item.severity}`), ['high', 'critical'].includes(item.severity) ? 'bad' : 'warn',
-        detailText(item));
+const severityTag = (item) =>
+    item.severity && tag(t(`value.${item.severity}`), severityTone(item.severity), detailText(item));
 
 /** @type {(item: Json) => Content} */
 export const briefFindingTags = (item) => [severityTag(item), gapTag(item)];
@@ -35,26 +44,26 @@ export const briefFindingTags = (item) => [severityTag(item), gapTag(item)];
 export const findingTags =
     (item) => [severityTag(item), item.severity && tag(detailText(item)), gapTag(item)];
 
-/** @typedef {false | ((id: string, isOfContents: boolean) => Promise<void>)} Waive */
+/** @typedef {false | ((id: string, isOfContents: boolean) => Promise<void>)} Allow */
 
-/** @type {(id: string, isOfContents: boolean, waive: Waive) => Content} */
-const waiveButton = (id, isOfContents, waive) =>
-    waive && action(t('waive'), () => waive(id, isOfContents), {kind: 'quiet', name: `${t('waive')}: ${id}`});
+/** @type {(id: string, isOfContents: boolean, allow: Allow) => Content} */
+const allowAction = (id, isOfContents, allow) =>
+    allow && action(t('allow'), () => allow(id, isOfContents), {kind: 'quiet', name: `${t('allow')}: ${id}`});
 
-/** @type {(f: Json, waive: Waive) => Content} */
-function findingRow(f, waive) {
+/** @type {(f: Json, allow: Allow) => Content} */
+function findingRow(f, allow) {
   const name = /^https?:\/\//.test(f.link) ? h('a', {href: f.link, rel: 'noreferrer'}, f.id) : f.id;
   const component = 'contained_version' in f && `${f.format}:${f.package} ${f.contained_version}`;
   return row(
       h('span', {class: 'stack grow'}, h('span', null, name, ' ', f.summary),
         h('small', null, [component, ...f.aliases, f.source].filter(Boolean).join(' · '))),
-      findingTags(f), f.waived && tag(t('waived')),
-      !f.waived && !f.malware && f.source !== 'block' && waiveButton(f.id, Boolean(component), waive));
+      findingTags(f), f.waived && tag(t('finding.allowed')),
+      !f.waived && !f.malware && f.source !== 'block' && allowAction(f.id, Boolean(component), allow));
 }
 
-/** @type {(version: Json, waive: Waive, isHosted: boolean) => Content} */
+/** @type {(version: Json, allow: Allow, isHosted: boolean) => Content} */
 export function findingsCard(
-    {findings = [], contents, digest, version, pull_refusal: reason}, waive, isHosted) {
+    {findings = [], contents, digest, version, pull_refusal: reason}, allow, isHosted) {
   if (!findings.length && !contents && !reason) return null;
   const {known = true, unchecked = [], tool, scanned} = contents ?? {};
   const origin =
@@ -64,10 +73,10 @@ export function findingsCard(
       {
         title: isEmpty ? t('finding.unknown') : t('findings', {n: findings.length}),
         lead: [...origin, ...(isEmpty ? unchecked.map(gapText) : [])].filter(Boolean).join(' · '),
-        actions: !known && isHosted && waiveButton(digest ?? version, true, waive),
+        actions: !known && isHosted && allowAction(digest ?? version, true, allow),
       },
       reason && notice('warn', t('finding.pulls refused', {reason})),
       !isEmpty && unchecked.length > 0 && notice('warn', gapList(unchecked)),
       findings.length > 0 &&
-          h('ul', {class: 'rows'}, findings.map((/** @type {Json} */ f) => findingRow(f, waive))));
+          h('ul', {class: 'rows'}, findings.map((/** @type {Json} */ f) => findingRow(f, allow))));
 }

@@ -7,7 +7,7 @@ import {form} from '../../form.js';
 import {t} from '../../texts.js';
 import {card, notice} from '../../ui/parts.js';
 
-import {proxyNames} from './exceptions.js';
+import {proxyNames} from './allow.js';
 
 const SWITCHES = {
   refuse_unknown: false,

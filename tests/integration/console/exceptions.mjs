@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// An administrator previews a rule, waives an advisory, takes that back, and releases malware.
+// An administrator previews a rule, allows an advisory, takes that back, and allows malware.
 import {fill, follow, heading, home, inspect, order, page, press, run, see, signIn} from './browser.mjs';
 
 const closed = () => page.getByRole('dialog').waitFor({state: 'hidden'});
@@ -16,13 +16,13 @@ await run(async () => {
   await follow(`${order.package} 1.2.0`);
   await see('Findings: 1');
   await inspect('findings');
-  await press(`Waive: ${order.id}`);
+  await press(`Allow: ${order.id}`);
   await fill('Reason', 'not reachable');
-  await press('Create');
+  await press('Allow');
   await closed();
-  await page.goto(`${home}/console/policy/waivers`);
-  await press(`Revoke: ${order.id} npm:${order.package}`);
-  await press('Revoke');
+  await page.goto(`${home}/console/policy/exceptions`);
+  await press(`Remove: ${order.id}`);
+  await press('Remove');
   await closed();
   await page.goto(`${home}/console/explain?${order.malware}`);
   await press('Allow this version');
@@ -30,7 +30,7 @@ await run(async () => {
   await press('Allow');
   await press('Allow the malware');
   await closed();
-  await page.goto(`${home}/console/policy/releases`);
+  await page.goto(`${home}/console/policy/exceptions`);
   await see('for the laboratory');
-  await inspect('releases');
+  await inspect('exceptions');
 });

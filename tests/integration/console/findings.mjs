@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// An administrator follows an advisory to an image, and waives it and unknown contents for a promotion.
+// An administrator follows an advisory to an image, and allows it and unknown contents for a promotion.
 import assert from 'node:assert/strict';
 import { fill, follow, home, inspect, order, page, press, run, see, signIn } from './browser.mjs';
 
-async function waive(id) {
-  await press(`Waive: ${id}`);
+async function allow(id) {
+  await press(`Allow: ${id}`);
   await page.getByLabel('Repository to promote to').selectOption('production');
   await fill('Reason', 'accepted');
-  await press('Create');
+  await press('Allow');
   await page.getByRole('dialog').waitFor({ state: 'hidden' });
 }
 
@@ -23,11 +23,11 @@ await run(async () => {
   for (const text of ['npm:shown 1.0.0', 'fixed in 2.0.0', 'Tool: grype 1 · Scanned', 'source or scan: apk']) await see(text);
   await see('Pulls are rejected. VULNERABLE');
   await inspect('image-findings');
-  await waive(order.advisory);
+  await allow(order.advisory);
   await page.goto(`${home}/console/repositories/staging`);
   for (const text of ['Findings: 1', 'Not fully checked', 'Unknown contents']) await see(text);
   await inspect('list-findings');
   await follow('bare');
-  await waive(order.bare);
+  await allow(order.bare);
   await inspect('image-unknown');
 });
