@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """What scripts and monitoring use: commands and their options, configuration keys, and metrics."""
 import json
+import pathlib
 import re
 import subprocess
 
 from compat_compare import lost_members
+from pantera import ROOT
 
 # Commands whose exit code and JSON are compared, by the release that introduced them. MOCK is the mock's URL.
 # TOKEN is the id of an API token.
@@ -67,6 +69,14 @@ SETTING = re.compile(r'^(?:KEY|STORE|ENV)\("([^"]+)",\s*(\w+),(?:\s*[a-z][\w.]*,
                      r"\s*(\d+),\s*(\d+),", re.M)
 
 
+def older_commands(site, listed):
+    """The help of the commands that still work, but that `pantera help` no longer lists."""
+    table = pathlib.Path(ROOT, "src/cli/older_commands.def").read_text(encoding="utf-8")
+    names = {" ".join(row) for row in re.findall(r'^CLI\("([^"]+)", "([^"]+)"', table, re.M)}
+    answers = [site.cli(f"help {name} --json") for name in names - {row["name"] for row in listed}]
+    return [json.loads(answer.stdout)["commands"][0] for answer in answers if answer.returncode == 0]
+
+
 def offered_options(site):
     """A line for each command and for each of its options, from `pantera help` and `panterad --help`."""
     found, command = set(), "pantera"
@@ -74,7 +84,7 @@ def offered_options(site):
     if text.startswith("{"):  # releases up to 0.3.0 print only text
         described, text = json.loads(text), ""
         found = {f"pantera --{option['name']}" for option in described["options"]}
-        for row in described["commands"]:
+        for row in described["commands"] + older_commands(site, described["commands"]):
             name = f"pantera {row['name']}"
             found |= {name, *(f"{name} --{o['name']}" + " VALUE" * bool(o["value"]) for o in row["options"])}
     without_examples = re.sub(r"\n\n.*(?=\noptions (?:of|for) all)", "", text, flags=re.S)
