@@ -99,7 +99,7 @@ await run(async () => {
   await page.goto(`${home}/console/repositories/proxy/packages/${order.blocked}`);
   await heading(order.blocked);
   await page.getByLabel('Language').selectOption('de');
-  await see(/in der Wartezeit. Die Sperre endet in 7 Tagen/);
+  await see(/in der Wartezeit. Sie wird in 7 Tagen verfügbar/);
   await press('Freigeben');
   await fill('Grund', 'dringend');
   await page.getByRole('dialog').getByRole('button', { name: 'Freigeben' }).click();
