@@ -62,6 +62,9 @@ REPOSITORY_VALUES = {
     "protect_immutable_tags": True, "origin": "Acme", "label": "Acme",
     "revalidation": "never", "site_urls": "ignore", "incomplete_audits": "fail",
     "refuse_files": ["*.pkl"], "share_gated": True, "share_private": True, "third_party": True,
+    "trusted_keys": "-----BEGIN PUBLIC KEY-----\n"
+                    "MCowBQYDK2VwAyEA3EkAigcs+TYMZBqHoQiadYORYah3vGGpcmldv81GaxY=\n"
+                    "-----END PUBLIC KEY-----\n",
 }
 # A version 4 packet with an Ed25519 key of zeros.
 KEY_PACKET = bytes.fromhex("c633040000000016092b06010401da470f01010740") + bytes(32)

@@ -14,6 +14,7 @@
 #include "pantera/base/text.h"
 #include "pantera/format.h"
 #include "pantera/format/clients.h"
+#include "pantera/sign/cosign.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/packages/model.h"
 #include "pantera/registry/document.h"
@@ -286,7 +287,9 @@ static void link_upload(struct deploy *d)
 
     if (!to || !reach_admits(req, d->path, NULL, reply_fail))
         return;
-    unsigned count = digest_read(req, &digests)
+    /* A link could name a manifest, and would bypass the check of its signature. */
+    bool takes_links = !trusted_keys_of(json_object_get(to->config, "repo"));
+    unsigned count = takes_links && digest_read(req, &digests)
                          ? registry_places(w->registry, &req->arena, to, &digests, PLACES_MAX, places)
                          : 0;
     for (unsigned i = 0; i < count; i++) {

@@ -31,6 +31,7 @@ export const EXPLANATIONS = {
   'retention': 'docs/operate/retention.md#rules',
   'storage': 'docs/guide/storage.md#where-files-are-stored',
   'third_party': 'docs/guide/air-gap.md#malware-and-vulnerabilities',
+  'trusted_keys': 'docs/guide/promotion.md#accept-only-signed-images',
   'upload_to': 'docs/guide/repositories.md#uploading-to-a-group',
   'write_policy': 'docs/guide/promotion.md#write-policy',
 };

@@ -56,6 +56,7 @@ struct copy_item {
     bool lists_versions; /* a move removes only the version from this document, instead of deleting it */
 };
 
+typedef void copy_admit_cb(struct copy_plan *plan, enum err e, const struct why *why);
 struct copy_plan {
     struct arena *arena;     /* for everything in the plan */
     struct copy_order order; /* with names as the source spells them; no to_* is NULL if its origin is set */
@@ -68,6 +69,9 @@ struct copy_plan {
     /* format_has_contents and format_needs_read. `complete` sets them too. */
     bool (*names_needs)(const char *format, const char *path);
     json_t *(*needs_read)(const char *format, const char *repo, const char *path, int fd);
+    /* Applies a rule of the target to the complete plan, and calls `done` once; or NULL. */
+    void (*admit)(struct copy_plan *plan, struct worker *w, const struct repo *from, const struct repo *to,
+                  copy_admit_cb *done);
     /* Only during format.copy: */
     struct http_request *req;
     const struct repo *from, *to;
@@ -76,6 +80,14 @@ struct copy_plan {
 void copy_add(struct copy_plan *plan, const struct copy_item *item);
 /* Adds all files below a folder of the source, as `like` describes them. Only during format.copy. */
 void copy_add_folder(struct copy_plan *plan, const char *folder, const struct copy_item *like);
+struct copy_source {
+    const struct digest_values *digests; /* of what the target will get; NULL: the file is missing */
+    const char *content_type;            /* or NULL */
+    const char *data;                    /* of a followed file; or NULL */
+    size_t size;
+};
+/* For copy_plan.admit: what the source has for an item of the plan. Pure. */
+struct copy_source copy_source_of(const struct copy_item *item);
 
 /* `complete` is format.copy or its like; it runs again if another change came first. Copies `order`, and
  * calls `done` once, unless the client goes away. Does not use req->context. */

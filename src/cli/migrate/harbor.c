@@ -108,8 +108,10 @@ static void policies_plan(struct migration *m, const json_t *project, json_t *co
         plan_leave(m, "retention of project", from,
                    "its rules say what to keep, and ours what to delete; write them by hand");
     if (is_on(project, "enable_content_trust") || is_on(project, "enable_content_trust_cosign"))
-        plan_leave(m, "pull policy of project", from,
-                   "Harbor refuses unsigned images, also to the copy; Pantera checks no signatures");
+        plan_leave(
+            m, "pull policy of project", from,
+            "Harbor refuses unsigned images, also to the copy. After the last copy, set trusted_keys to "
+            "your cosign.pub; Pantera then accepts only signed images, by promotion");
 }
 
 /* "Prevent vulnerable images from running" also refuses images without a scan. */

@@ -10,6 +10,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
+#include "pantera/sign/cosign.h"
 #include "pantera/http/agent.h"
 #include "pantera/worker.h"
 #include "src/formats/common/account_routes.h"
@@ -340,6 +341,7 @@ const struct format docker_format = {
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .error = oci_error,
     .handle = docker_handle,
+    .check = trusted_keys_check,
     .account_routes = account_routes,
     .remove = oci_remove,
     .copy = oci_copy,

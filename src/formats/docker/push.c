@@ -6,20 +6,24 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/sign/cosign.h"
 #include "pantera/packages/package.h"
 #include "src/formats/docker/docker.h"
+#include "src/formats/docker/image/signatures.h"
 
 enum { TAGS_LIMIT = 64 };
 
 struct push { /* upload.format */
     const char *reference, *query;
     bool may_overwrite;
+    bool is_replay;
     struct oci_digest digest;
     const char *tags[TAGS_LIMIT];
     unsigned tag_count;
     struct oci_manifest m;
     json_t *descriptor; /* for its subject's list of referrers */
     struct deleted_manifest *deleted_manifests;
+    size_t checked_layers; /* of m.doubtful_layers */
 };
 
 static void begin(struct upload *u, struct http_request *req, const struct repo *repo)
@@ -28,7 +32,7 @@ static void begin(struct upload *u, struct http_request *req, const struct repo 
 
     u->format = p;
     if (!req) { /* a rebuild replays the manifest as IMAGE@DIGEST */
-        *p = (struct push){ .reference = strchr(u->path, '@') + 1, .query = "" };
+        *p = (struct push){ .reference = strchr(u->path, '@') + 1, .query = "", .is_replay = true };
         u->package = arena_strndup(&u->arena, u->path, strcspn(u->path, "@"));
         return;
     }
@@ -155,12 +159,60 @@ static void from_inspect(struct parcel *p, struct upload *u)
     if (m->has_subject)
         digest_parcel(p, &m->subject);
     parcel_json(p, &push->descriptor);
+    PARCEL_BELOW(p, m->kind, OCI_KINDS);
+    parcel_json(p, &m->doubtful_layers);
     parcel_list(p, &m->references, &m->reference_count, sizeof *m->references);
     for (unsigned i = 0; i < m->reference_count; i++) {
         digest_parcel(p, &m->references[i].digest);
         parcel_bool(p, &m->references[i].manifest);
         parcel_bool(p, &m->references[i].either);
     }
+}
+
+/* --- a repository with trusted keys takes only attachments, because an image is signed after its push --- */
+
+static enum err unsigned_refuse(const struct upload *u, struct why *why)
+{
+    return fail(why, ERR_FORBIDDEN,
+                "'%.60s' accepts only signed images, so you cannot push or tag here. Push to another "
+                "repository, sign the image, and promote it with 'pantera package copy'",
+                u->repo);
+}
+
+static void on_layer_checked(enum err e, const struct why *why, void *arg)
+{
+    struct upload *u = arg;
+    struct why refusal;
+
+    ((struct push *)u->format)->checked_layers++;
+    if (e == ERR_FORBIDDEN || e == ERR_NOT_FOUND)
+        upload_compare_resume(u, unsigned_refuse(u, &refusal), &refusal);
+    else
+        upload_compare_resume(u, e, why);
+}
+
+static bool is_plain_attachment(struct upload *u)
+{
+    const struct push *p = u->format;
+
+    for (unsigned i = 0; i < p->tag_count; i++)
+        if (!oci_tag_subject(&u->arena, p->tags[i], &(struct oci_digest){ 0 }))
+            return false;
+    return p->m.kind == OCI_KIND_ATTACHMENT && !p->deleted_manifests; /* it must not revive an image */
+}
+
+static enum err layer_check_begin(struct upload *u, struct worker *w, const struct repo *repo,
+                                  struct why *why)
+{
+    const struct push *p = u->format;
+    const char *text = json_string_value(json_array_get(p->m.doubtful_layers, p->checked_layers));
+    struct oci_digest digest;
+
+    if (!text || !oci_digest_parse(text, &digest))
+        return unsigned_refuse(u, why);
+    upload_compare_pause(u);
+    oci_layer_check(w, repo, blob_path(&u->arena, u->package, &digest), on_layer_checked, u);
+    return OK;
 }
 
 /* --- what the manifest refers to must exist, unless the repository allows sparse manifests --- */
@@ -173,6 +225,12 @@ static enum err compare(struct upload *u, struct worker *w, const struct repo *r
 
     if (!oci_digest_parse(u->release.version, &digest))
         return fail(why, ERR_BAD_REQUEST, "the manifest has no valid digest");
+    if (!p->is_replay && trusted_keys_of(json_object_get(repo->config, "repo"))) {
+        if (!is_plain_attachment(u))
+            return unsigned_refuse(u, why);
+        if (p->checked_layers < json_array_size(p->m.doubtful_layers))
+            return layer_check_begin(u, w, repo, why);
+    }
     const char *path = manifest_path(&u->arena, u->package, &digest);
     if (p->tag_count == 0 && !p->m.has_subject) /* an index may follow */
         upload_claim_part(u, path, CLAIM_ADD);

@@ -6,7 +6,7 @@
  *
  *   READ   for each item: compares the rows; loads documents and followed files, which can add items
  *   NEEDS  waits on the file that names the version's dependencies
- *   GATE   waits on the findings of the contents, if the target has a rule for them
+ *   GATE   waits on the format's rule (copy_plan.admit) and on the findings of the contents
  *   STORE  for each item: waits on new documents, and on bytes that go into another store
  *   INDEX  waits on the indexes of whole repositories (suite.h) */
 #include <string.h>
@@ -229,6 +229,17 @@ static void on_gate_checked(struct copying *c)
         store_next(c);
 }
 
+static void on_admitted(struct copy_plan *plan, enum err e, const struct why *why)
+{
+    struct copying *c = container_of(plan, struct copying, plan);
+    const struct repo *from, *to;
+
+    if (e)
+        copying_end(c, e, why);
+    else if (repos_get(c, &from, &to))
+        gate_check(c, from, to, on_gate_checked);
+}
+
 /* --- READ --- */
 
 /* True if source and target have different collections of entries under this name. */
@@ -433,8 +444,10 @@ static void plan_check(struct copying *c)
     lost_entries_warn(c);
     if (e)
         copying_end(c, e, &c->why);
+    else if (c->plan.admit)
+        c->plan.admit(&c->plan, c->task.worker, from, to, on_admitted);
     else
-        gate_check(c, from, to, on_gate_checked);
+        on_admitted(&c->plan, OK, NULL);
 }
 
 static void read_next(struct copying *c)

@@ -25,6 +25,15 @@ void copy_add(struct copy_plan *plan, const struct copy_item *item)
     plan->items[plan->count++] = &s->item;
 }
 
+struct copy_source copy_source_of(const struct copy_item *item)
+{
+    const struct step *s = container_of((struct copy_item *)item, struct step, item);
+
+    if (!s->file.path)
+        return (struct copy_source){ 0 };
+    return (struct copy_source){ &s->file.digests, s->file.content_type, s->source.data, s->source.size };
+}
+
 void copy_add_folder(struct copy_plan *plan, const char *folder, const struct copy_item *like)
 {
     const struct copying *c = container_of(plan, struct copying, plan);

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lets a format inspect staged bytes before they get their name. The format's
+/* Lets a format inspect a stored file, or staged bytes before they get their name. The format's
  * function reads a descriptor on a pool thread; the result comes back to the loop.
  *
  *   FD ──→ LOOK ──→ done (freed) */
+#include "pantera/registry/look.h"
+
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -50,16 +52,27 @@ static void on_fd(enum err e, const struct why *why, int fd, int64_t size, void 
     work_submit_upload((struct work_input){ .streamed = (size_t)size }, &l->work, l->home, run, on_run);
 }
 
-void stage_look(struct stage *s, int64_t limit, stage_look_fn *look, stage_looked_cb *done, void *arg)
+static struct look *look_new(struct worker *w, stage_look_fn *look, stage_looked_cb *done, void *arg)
 {
     struct look *l = calloc(1, sizeof *l);
 
     check(l != NULL);
-    l->home = &s->worker->loop;
+    l->home = &w->loop;
     l->look = look;
     l->done = done;
     l->arg = arg;
-    stage_fd(s, limit, on_fd, l);
+    return l;
+}
+
+void stage_look(struct stage *s, int64_t limit, stage_look_fn *look, stage_looked_cb *done, void *arg)
+{
+    stage_fd(s, limit, on_fd, look_new(s->worker, look, done, arg));
+}
+
+void registry_look(struct worker *w, const struct repo *repo, const char *path, int64_t limit,
+                   stage_look_fn *look, stage_looked_cb *done, void *arg)
+{
+    registry_fd(w, repo, path, limit, on_fd, look_new(w, look, done, arg));
 }
 
 enum err look_until(int fd, size_t size, struct buf *ret, struct why *why)

@@ -426,7 +426,8 @@ def test_harbor(make_node, harbor, tmp_path):
         "systeminfo": {"auth_mode": "db_auth"},
         "projects": [
             {"project_id": 1, "name": "shop", "chart_count": 12,
-             "metadata": {"public": "false", "retention_id": "4", "prevent_vul": "true", "severity": "high"}},
+             "metadata": {"public": "false", "retention_id": "4", "prevent_vul": "true", "severity": "high",
+                          "enable_content_trust_cosign": "true"}},
             {"project_id": 2, "name": "hub", "registry_id": 7, "metadata": {"public": "true"}},
         ],
         "registries/7": {"url": harbor.url, "type": "docker-hub"},
@@ -444,6 +445,7 @@ def test_harbor(make_node, harbor, tmp_path):
     assert "1 images, 2.0 KiB" in pantera("migrate", "harbor", harbor.url, "--source-user", "admin")
     for words in ("retention of project shop", "charts of project shop", "address of project hub"):
         assert words in reasons(pantera.plan())
+    assert "set trusted_keys to your cosign.pub" in str(pantera.plan())
     pantera("migrate", "plan")
     pantera("migrate", "run")
     pantera("migrate", "verify")

@@ -9,6 +9,7 @@
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/packages/copy.h"
 #include "src/formats/docker/docker.h"
+#include "src/formats/docker/image/signatures.h"
 
 /* The list of referrers in the target gets the entries of the source's list. */
 static enum err referrers_merge(struct upload *u, const char *data, size_t size, struct buf *ret,
@@ -180,6 +181,7 @@ enum err oci_copy(struct copy_plan *plan, struct why *why)
                     "you need permission to pull%s the source image and to push the target image",
                     o->move ? " and delete" : "");
     plan->allows_missing_parts = is_sparse(plan->from) || is_sparse(plan->to);
+    plan->admit = oci_signatures_check;
     named->name = o->to_package;
     named->version = by_digest ? o->version : o->to_version;
     named->to = by_digest ? arena_printf(plan->arena, "%s%s", o->to_package, named->path + strlen(o->package))
