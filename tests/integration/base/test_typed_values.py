@@ -37,7 +37,7 @@ def days_until(text):
     return round((datetime.datetime.fromisoformat(text).timestamp() - time.time()) / 86400)
 
 
-NEEDED_BY = {"protect_immutable_tags": {"write_policy": "once"}}
+NEEDED_BY = {"protect_immutable_tags": {"write_policy": "once"}, "build_cache": {"quota": 10**9}}
 
 
 def fields_of_all_types(admin):
