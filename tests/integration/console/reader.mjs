@@ -118,7 +118,7 @@ await run(async () => {
   await fill('Search packages and files', 'onerror');
   await page.keyboard.press('Enter');
   await heading('Search');
-  await follow(`${order.hostile}.txt`);
+  await follow(`${order.hostile}/${order.hostile}.txt`);
   await heading(`${order.hostile}.txt`);
   assert.equal(await page.evaluate(() => window.hacked), undefined);
 });
