@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* POST /api/v1/exceptions: makes the narrowest kind of exception that covers what the caller names.
  *
- *   an advisory's id                 a waiver       overrides the rules about vulnerabilities
+ *   an advisory, or a finding        a waiver       overrides the rules about vulnerabilities
  *   one version in one repository    a release      overrides the cooldown, and blocks only on request
  *   anything else                    an exemption   overrides the cooldown */
 #include <string.h>
@@ -143,7 +143,8 @@ static void on_advisory_allowed(struct http_request *req, json_t *result)
 {
     const char *id = json_get_text(req->call->body, "subject");
 
-    if (findings_of_advisory(worker_of(req)->reader, &req->arena, id).count == 0)
+    if (!json_flag_at(req->call->body, "finding") &&
+        findings_of_advisory(worker_of(req)->reader, &req->arena, id).count == 0)
         reply_warn(req, "no advisory has the ID '%s' yet", id);
     created_reply(req, "advisory");
 }
@@ -167,8 +168,12 @@ void exceptions_post(struct http_request *req)
     if (json_string_at(body, "repo") && !api_repository(req, json_get_text(body, "repo"), &repo))
         return;
     json_object_set_new(body, "subject", json_string(subject));
-    bool names_advisory =
-        !json_string_at(body, "version") && is_advisory(req, json_get_text(body, "subject"));
+    bool is_finding = json_flag_at(body, "finding"), has_version = json_string_at(body, "version") != NULL;
+    if (is_finding && has_version) {
+        reply_fail_input(req, "version", "a finding is allowed for all versions; leave out the version");
+        return;
+    }
+    bool names_advisory = is_finding || (!has_version && is_advisory(req, json_get_text(body, "subject")));
     enum err e = names_advisory ? OK : format_strip(req, repo.type, &why);
     if (e != OK) {
         reply_fail(req, e, &why);

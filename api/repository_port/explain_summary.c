@@ -43,7 +43,7 @@ static const char *version_summary(struct http_request *req, const struct policy
     if (o->refusals)
         return arena_printf(
             a, "%s is blocked until %s (%s)%s; contact %s.", subject,
-            o->until_ms ? clock_rfc3339(o->until_ms, date) : "someone unblocks it", reason_text(o->reason),
+            o->until_ms ? clock_rfc3339(o->until_ms, date) : "someone allows it", reason_text(o->reason),
             o->may_be_fetched ? ", unless another upstream has the same file" : "", contact_of(req));
     if (o->has_unknown_age)
         return arena_printf(

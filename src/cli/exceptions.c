@@ -47,24 +47,6 @@ static void override_advise(const json_t *error)
                 cause == CAUSE_MALWARE ? "this malware" : "this version");
 }
 
-/* /exceptions would take a scanner's finding, or the digest of unscanned contents, for a package. */
-static int finding_allow(struct cli *cli, int argc, char **argv)
-{
-    const char *repo = cli_option(cli, "repo");
-
-    if (argc > 1 || cli_option(cli, "override-blocks")) {
-        cli_say("--finding cannot be combined with a version or with --override-blocks");
-        return CLI_USAGE;
-    }
-    int code = cli_do(cli, "POST", "/waivers",
-                      json_pack("{s:s, s:s*, s:s, s:s*}", "advisory", argv[0], "repo", repo, "reason",
-                                cli_option(cli, "reason"), "expires", cli_option(cli, "expires")));
-    if (code == CLI_OK)
-        allowed_tell(cli, json_in(&cli->arena, json_pack("{s:s, s:s, s:n, s:s?}", "kind", "advisory",
-                                                         "subject", argv[0], "version", "repo", repo)));
-    return code;
-}
-
 int cli_allow(struct cli *cli, int argc, char **argv)
 {
     struct arena *a = &cli->arena;
@@ -74,12 +56,11 @@ int cli_allow(struct cli *cli, int argc, char **argv)
         cli_say("--reason is required, so that others can see why this is allowed");
         return CLI_USAGE;
     }
-    if (cli_option(cli, "finding"))
-        return finding_allow(cli, argc, argv);
     json_t *body =
-        json_pack("{s:s, s:s*, s:s*, s:s, s:s*, s:b}", "subject", argv[0], "version",
+        json_pack("{s:s, s:s*, s:s*, s:s, s:s*, s:b, s:b}", "subject", argv[0], "version",
                   argc > 1 ? argv[1] : NULL, "repo", cli_option(cli, "repo"), "reason", reason, "expires",
-                  cli_option(cli, "expires"), "override_blocks", cli_option(cli, "override-blocks") != NULL);
+                  cli_option(cli, "expires"), "override_blocks", cli_option(cli, "override-blocks") != NULL,
+                  "finding", cli_option(cli, "finding") != NULL);
     struct cli_request r = { .method = "POST", .path = "/exceptions", .text = json_text(a, body) };
     json_t *answer = json_in(a, cli_send(cli, &r));
     int code = cli_report(cli, &r, answer);

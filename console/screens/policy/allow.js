@@ -19,14 +19,6 @@ const isProxy = (type) => type.endsWith('-proxy');
 export const proxyNames = () => repositoryNames(isProxy);
 
 /**
- * /exceptions would take a scanner's finding, or the digest of unknown contents, for a package.
- * @type {(body: Json, isFinding?: boolean) => Promise<Json>}
- */
-const exceptionCreate = ({subject, ...rest}, isFinding) =>
-    (isFinding ? call('POST', '/waivers', {advisory: subject, ...rest}) :
-                 call('POST', '/exceptions', {subject, ...rest}));
-
-/**
  * The second step, for a version that is blocked. @type {(reader: Reader, body: Json, error: Json) =>
  * Content[]}
  */
@@ -48,12 +40,12 @@ function overrideQuestion(reader, body, {cause, message}) {
  * edited.
  * @type {(reader: Reader, given: Json, fields?: Json[]) => void}
  */
-export function allowDialog(reader, {reason, isFinding, ...given}, fields = []) {
+export function allowDialog(reader, {reason, ...given}, fields = []) {
   const what = [given.subject, given.version, given.repo && `(${given.repo})`].filter(Boolean).join(' ');
   const submit = async (/** @type {Json} */ entered) => {
     const body = {...given, ...entered};
     try {
-      await exceptionCreate(body, isFinding);
+      await call('POST', '/exceptions', body);
     } catch (/** @type {Json} */ error) {
       if (!['BLOCKED', 'MALWARE'].includes(error.cause)) throw error;
       return overrideQuestion(reader, body, error);
@@ -92,6 +84,6 @@ export async function allowContents(reader, subject, type) {
   const values =
       await repositoryNames((other) => other === type || (type === 'docker' && other.startsWith('docker-')));
   allowDialog(
-      reader, {subject, isFinding: true},
+      reader, {subject, finding: true},
       [{name: 'repo', type: 'word', label: t('allow.target'), required: true, values}]);
 }

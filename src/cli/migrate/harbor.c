@@ -128,7 +128,7 @@ static void pull_rule_plan(struct migration *m, const json_t *project, json_t *c
                         json_pack("{s:s, s:b}", "refuse_from", severity, "refuse_unscanned", true));
     plan_leave(m, "scan results and CVE allowlists of project", json_get_text(project, "name"),
                "pulls are refused here until " VULNERABILITY_SCAN_COMMAND " has run; add exceptions with "
-               "`pantera advisory waive`. Harbor refuses vulnerable images to the copy too");
+               "`pantera allow --finding`. Harbor refuses vulnerable images to the copy too");
 }
 
 static void project_plan(struct migration *m, const json_t *project, json_t *held)

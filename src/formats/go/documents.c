@@ -222,7 +222,7 @@ static enum err blocked(const struct document_request *q, const char *version,
 {
     char until[32];
 
-    return fail(why, ERR_FORBIDDEN, "%.120s %.60s is blocked (%s)%s%s; an administrator can unblock it",
+    return fail(why, ERR_FORBIDDEN, "%.120s %.60s is blocked (%s)%s%s; an administrator can allow it",
                 q->package, version, v->reason, v->until_ms ? " until " : "",
                 v->until_ms ? clock_rfc3339(v->until_ms, until) : "");
 }

@@ -53,7 +53,7 @@ static enum err unknown_contents_fail(const struct copy_gate *g, const char *pro
     const char *reason =
         arena_printf(g->arena, "'%.30s' rejects unknown contents: %s", g->copying->to.name, problem);
 
-    return fail(why, ERR_FORBIDDEN, "%.140s. %s, or waive %.80s", reason,
+    return fail(why, ERR_FORBIDDEN, "%.128s. %s, or allow the finding %.80s", reason,
                 can_scan ? "Run " VULNERABILITY_SCAN_COMMAND : "Attach an SBOM", subject);
 }
 

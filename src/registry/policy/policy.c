@@ -425,7 +425,7 @@ enum err policy_refuse(struct why *why, const struct policy_view *v, const char 
     if (verdict->until_ms)
         snprintf(until, sizeof until, ", %s left, until %s", span(verdict->until_ms - now, left),
                  clock_rfc3339(verdict->until_ms, date));
-    return fail(why, ERR_FORBIDDEN, "%.60s %.48s is blocked (%.16s%s%s); to unblock, ask %.80s", package,
+    return fail(why, ERR_FORBIDDEN, "%.60s %.48s is blocked (%.16s%s%s); to allow it, ask %.80s", package,
                 version, verdict->reason, age, until, whom);
 }
 

@@ -188,7 +188,7 @@ static const char *unscanned_refusal(struct arena *a, const struct contents_part
         advice = "It has layers on another server, so";
     return arena_printf(a,
                         "UNSCANNED: this image has not been scanned for vulnerabilities. "
-                        "%s ask an administrator to waive %.80s",
+                        "%s ask an administrator to allow the finding %.80s",
                         advice, part->digest);
 }
 

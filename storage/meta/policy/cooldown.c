@@ -551,7 +551,7 @@ enum err op_cooldown_unrelease(struct txn *t, const json_t *args, json_t **ret_r
     if (synonym && config_is_third_party(type, repo_settings_get(t, id)))
         count += decisions_delete(t, id, type, synonym, w.versions);
     return count ? OK
-                 : fail(why, ERR_NOT_FOUND, "no unblock decision was found for %.100s %.60s", w.name,
+                 : fail(why, ERR_NOT_FOUND, "no exception was found for %.100s %.60s", w.name,
                         w.versions);
 }
 

@@ -156,7 +156,7 @@ def test_a_foreign_layer_exempts_an_image_from_no_rule(bench, reader):
     image = image_kinds.push(admin, name, base=[image_kinds.FOREIGN])
     module = image_kinds.push(admin, name, None, **image_kinds.UNSCANNABLE["wasm"])
     image_kinds.push_index(admin, name, [module, image], "index")
-    advice = f"another server, so ask an administrator to waive {image['digest']}"
+    advice = f"another server, so ask an administrator to allow the finding {image['digest']}"
     for tag in "1", "index":
         assert advice in refusal(reader, name, tag)
     assert due(admin, repo) == set()

@@ -181,7 +181,7 @@ def test_cooldown_holds_for_tags_and_digests(cluster, upstream, tmp_path):
     pull(a, "cool/app:aged")
     pull(b, "all/app:aged")
     pull(b, "cool/app:young", fails="app young is blocked (TOO_YOUNG, released 1d")
-    pull(c, "all/app:young", fails="to unblock, ask #images")
+    pull(c, "all/app:young", fails="to allow it, ask #images")
     r = held(a, "cool/app", sha(young), "TOO_YOUNG")
     assert 5 * 86400 < int(r.headers["Retry-After"]) < 6 * 86400 + 60
     held(b, "all/app", sha(young), "TOO_YOUNG")
