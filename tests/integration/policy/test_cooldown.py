@@ -35,7 +35,7 @@ def seed(cluster):
                        " WHERE name = ?2", (kind, name))
         for repo, package, version, days in BLOCKS:
             released = 0 if days is None else now - int(days * DAY)
-            db.execute("INSERT INTO cooldown_block SELECT id, ?, ?, ?, ?, ?, ?, ? FROM repository"
+            db.execute("INSERT INTO cooldown_block SELECT id, ?, ?, ?, ?, ?, ?, ?, NULL FROM repository"
                        " WHERE name = ?", (package.replace(":", "."), version, package,
                         "MALWARE" if days is None else "TOO_YOUNG", released, now - int((days or 3) * DAY),
                         now + 10 * DAY if days is None else released + 7 * DAY, repo))

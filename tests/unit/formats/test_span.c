@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "pantera/parse/span.h"
+
+#include <cmocka.h> /* after our headers: its fail() is a macro */
 
 static bool reads(const char *text)
 {

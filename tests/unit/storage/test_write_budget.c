@@ -273,8 +273,8 @@ static void a_review_ends_with_and_without_its_position(void **state)
 {
     assert_int_equal(fx_repo(&fx, "npmjs", parsed("{'repo': {'type': 'npm-proxy', 'storage': 'default'}}")),
                      OK);
-    rows_insert("cooldown_block", "2, 'key' || n, '1', 'name', iif(n % 4, 'TOO_YOUNG', 'MALICIOUS'), 5, 5, 5",
-                100);
+    rows_insert("cooldown_block",
+                "2, 'key' || n, '1', 'name', iif(n % 4, 'TOO_YOUNG', 'MALICIOUS'), 5, 5, 5, NULL", 100);
     fx.meta->budget.time_us = 0;
     assert_int_equal(
         steps_to_finish("cooldown.config",
