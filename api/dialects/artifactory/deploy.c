@@ -14,7 +14,6 @@
 #include "pantera/base/text.h"
 #include "pantera/format.h"
 #include "pantera/format/clients.h"
-#include "pantera/sign/cosign.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/packages/model.h"
 #include "pantera/registry/document.h"
@@ -287,9 +286,7 @@ static void link_upload(struct deploy *d)
 
     if (!to || !reach_admits(req, d->path, NULL, reply_fail))
         return;
-    /* A link could name a manifest, and would bypass the check of its signature. */
-    bool takes_links = !trusted_keys_of(json_object_get(to->config, "repo"));
-    unsigned count = takes_links && digest_read(req, &digests)
+    unsigned count = digest_read(req, &digests)
                          ? registry_places(w->registry, &req->arena, to, &digests, PLACES_MAX, places)
                          : 0;
     for (unsigned i = 0; i < count; i++) {
@@ -317,9 +314,7 @@ static bool is_set(const struct http_request *req, const char *header)
 /* Formats that look at uploads need the bytes, so they answer a checksum alone with 404. */
 static bool takes_any_bytes(const struct repo *repo)
 {
-    enum model_kind kind = package_model(repo->type)->kind;
-
-    return kind == MODEL_PLAIN_FILES || kind == MODEL_GRAPH;
+    return package_model(repo->type)->kind == MODEL_PLAIN_FILES;
 }
 
 /* req->context: the deploy. */

@@ -10,6 +10,7 @@ import pytest
 
 import tools
 from command_line import Cli
+from fake_clock import stopped_replica
 from format_bench import Bench
 from image_kinds import CONFIG, UNSCANNABLE, push, push_index, push_platforms
 from oci import OCI_INDEX, OCI_MANIFEST, code_of, expect, manifest, push_blob, referrers, sha, tags
@@ -252,15 +253,28 @@ def test_a_manifest_cannot_arrive_as_a_file(dialect_site):
     assert not site.has("1") and not site.has(digest)
 
 
+def test_a_checksum_deploy_changes_no_docker_repository(dialect_site):
+    admin, name = dialect_site.admin, dialect_site.source
+    first, second = (push(admin, name, tag)["digest"] for tag in ("1", "2"))
+    by_checksum = {"X-Checksum-Deploy": "true", "X-Checksum-Sha256": second.removeprefix("sha256:")}
+    for path in (f"_manifests/{first.replace(':', '/')}", "_tags/1", "_tags/3", "3/manifest.json"):
+        expect(admin, "PUT", f"/artifactory/{name}/{path}", 404, b"", by_checksum)
+    for reference in ("1", first):
+        assert sha(expect(admin, "GET", f"/v2/{name}/manifests/{reference}", 200).body) == first
+    assert tags(admin, name) == ["1", "2"]
+
+
 def test_other_bytes_under_a_signed_digest_are_rejected(dialect_site, key):
     site = dialect_site
     admin = site.admin
     sign(admin, site.source, push_platforms(admin, site.source, "1"), key, "tag")
     member = expect(admin, "GET", f"/v2/{site.source}/manifests/1", 200).json()["manifests"][0]["digest"]
-    other = push(admin, site.source, "2")["digest"]
-    by_checksum = {"X-Checksum-Deploy": "true", "X-Checksum-Sha256": other.removeprefix("sha256:")}
-    path = f"/artifactory/{site.source}/_manifests/{member.replace(':', '/')}"
-    expect(admin, "PUT", path, 201, b"", by_checksum)
+    other = push(admin, site.source, None)["digest"]
+    paths = [f"app/_manifests/{digest.replace(':', '/')}" for digest in (member, other)]
+    with stopped_replica(site.bench.node) as db:  # as a checksum deploy could leave it in release 0.7
+        for old, new in ((paths[0], "app/aside"), (paths[1], paths[0])):
+            db.execute("UPDATE artifact SET path = ?, doc = NULL WHERE path = ?", (new, old))
+    admin.close()
     answer = site.promote()
     assert answer.status == 409 and b"does not match its digest" in answer.body, answer
     assert not site.has("1")
