@@ -7,6 +7,7 @@
 #include <ctype.h>
 #include <openssl/decoder.h>
 #include <openssl/evp.h>
+#include <sodium.h>
 #include <string.h>
 
 #include "pantera/base/json.h"
@@ -131,17 +132,29 @@ static bool verifies_with(EVP_PKEY *key, const EVP_MD *hash, struct bytes messag
     return is_valid;
 }
 
-/* With the larger curves, the hash depends on cosign's version. */
+/* From libsodium, because OpenSSL 3.0 has no Ed25519ph. */
+static bool verifies_prehashed(const EVP_PKEY *key, struct bytes message, struct bytes signature)
+{
+    unsigned char raw[crypto_sign_ed25519_PUBLICKEYBYTES];
+    size_t size = sizeof raw;
+    crypto_sign_ed25519ph_state state;
+
+    return signature.size == crypto_sign_ed25519_BYTES && EVP_PKEY_get_raw_public_key(key, raw, &size) == 1 &&
+           sodium_init() >= 0 && crypto_sign_ed25519ph_init(&state) == 0 &&
+           crypto_sign_ed25519ph_update(&state, message.data, message.size) == 0 &&
+           crypto_sign_ed25519ph_final_verify(&state, signature.data, raw) == 0;
+}
+
+/* A signature does not say how it was hashed. That depends on cosign's version, or on the key management
+ * service that holds the key. */
 static bool key_verifies(EVP_PKEY *key, struct bytes message, struct bytes signature)
 {
-    int bits = EVP_PKEY_get_bits(key);
-
     if (EVP_PKEY_is_a(key, "ED25519"))
-        return verifies_with(key, NULL, message, signature);
+        return verifies_with(key, NULL, message, signature) || verifies_prehashed(key, message, signature);
     if (verifies_with(key, EVP_sha256(), message, signature))
         return true;
-    return EVP_PKEY_is_a(key, "EC") && bits > 256 &&
-           verifies_with(key, bits > 384 ? EVP_sha512() : EVP_sha384(), message, signature);
+    return EVP_PKEY_get_bits(key) > 256 && (verifies_with(key, EVP_sha384(), message, signature) ||
+                                            verifies_with(key, EVP_sha512(), message, signature));
 }
 
 static bool is_trusted(struct arena *a, const char *keys, struct bytes message, struct bytes signature)

@@ -2,6 +2,7 @@
 """Signs images with openssl, and stores the signatures as cosign 3.0 does."""
 
 import base64
+import ctypes
 import json
 import subprocess
 
@@ -13,6 +14,7 @@ STATEMENT = "application/vnd.in-toto+json"
 SIGNATURE_PREDICATE = "https://sigstore.dev/cosign/sign/v1"
 ALGORITHMS = {
     "p256": "EC -pkeyopt ec_paramgen_curve:P-256",
+    "p384": "EC -pkeyopt ec_paramgen_curve:P-384",
     "rsa": "RSA -pkeyopt rsa_keygen_bits:2048",
     "short-rsa": "RSA -pkeyopt rsa_keygen_bits:1024",
     "ed25519": "ED25519",
@@ -28,8 +30,8 @@ def encoded(data):
 
 
 class Key:
-    def __init__(self, path, algorithm="p256"):
-        self.path, self.hash = path, [] if algorithm == "ed25519" else ["-digest", "sha256"]
+    def __init__(self, path, algorithm="p256", hash_name="sha256"):
+        self.path, self.hash = path, [] if algorithm == "ed25519" else ["-digest", hash_name]
         openssl("genpkey", "-out", path, "-algorithm", *ALGORITHMS[algorithm].split())
         self.public = openssl("pkey", "-in", path, "-pubout").decode()
 
@@ -37,6 +39,25 @@ class Key:
         message = self.path.with_suffix(".message")
         message.write_bytes(data)
         return encoded(openssl("pkeyutl", "-sign", "-rawin", *self.hash, "-inkey", self.path, "-in", message))
+
+
+class PrehashingKey(Key):
+    """Signs with Ed25519ph, as cosign 3.0 does. OpenSSL 3.0 cannot."""
+
+    def __init__(self, path):
+        super().__init__(path, "ed25519")
+
+    def sign(self, data):
+        sodium = ctypes.CDLL("libsodium.so.23")
+        secret = b"".join(
+            openssl("pkey", "-in", self.path, "-outform", "DER", *part)[-32:] for part in ([], ["-pubout"])
+        )
+        state = ctypes.create_string_buffer(sodium.crypto_sign_ed25519ph_statebytes())
+        signature = ctypes.create_string_buffer(64)
+        sodium.crypto_sign_ed25519ph_init(state)
+        sodium.crypto_sign_ed25519ph_update(state, data, ctypes.c_ulonglong(len(data)))
+        sodium.crypto_sign_ed25519ph_final_create(state, signature, None, secret)
+        return encoded(signature.raw)
 
 
 def cosign_tag(digest, suffix):

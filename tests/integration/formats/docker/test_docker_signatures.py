@@ -19,6 +19,7 @@ from sboms import layer_of
 from signed_images import (
     PAYLOAD,
     Key,
+    PrehashingKey,
     attach_bundle,
     attach_by_tag,
     attest_sbom,
@@ -129,6 +130,20 @@ def test_any_of_several_keys_is_enough(site, key, tmp_path, algorithm, form):
     in_one_line = (key.public + second.public).replace("\n", "")  # as a text field sends them
     assert site.trust(in_one_line).status == 200
     sign(site.admin, site.source, push(site.admin, site.source)["digest"], second, form)
+    assert site.promote().status == 200
+
+
+@pytest.mark.parametrize("scheme", ["ed25519ph", "p384 sha384", "rsa sha384", "rsa sha512"])
+def test_the_signer_chooses_the_hash(site, tmp_path, scheme):
+    trusted, other = (
+        PrehashingKey(path) if scheme == "ed25519ph" else Key(path, *scheme.split())
+        for path in (tmp_path / "a.key", tmp_path / "b.key")
+    )
+    assert site.trust(trusted.public).status == 200
+    digest = push(site.admin, site.source)["digest"]
+    sign(site.admin, site.source, digest, other, "bundle")
+    assert_rejected(site.promote(), OTHER_KEY)
+    sign(site.admin, site.source, digest, trusted, "bundle")
     assert site.promote().status == 200
 
 
@@ -352,3 +367,11 @@ def test_real_cosign(bench, tmp_path, as_bundle):
     check = f"--key cosign.pub {form} --insecure-ignore-tlog --trusted-root root.json"
     cosign(f"verify {check} {host}/{site.target}:1")
     cosign(f"sign --key other.key {offline} {host}/{site.target}@{digest}")
+
+    for algorithm in ("ed25519", "p384", "rsa"):
+        imported = Key(tmp_path / f"{algorithm}.pem", algorithm)
+        cosign(f"import-key-pair --key {imported.path} --output-key-prefix {algorithm}")
+        assert site.trust(imported.public).status == 200
+        assert_rejected(site.promote(), OTHER_KEY)
+        cosign(f"sign --key {algorithm}.key {offline} {image}")
+        assert site.promote().status == 200
