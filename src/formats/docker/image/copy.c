@@ -134,9 +134,11 @@ static void manifest_follow(struct copy_plan *plan, const struct copy_item *item
         m = (struct oci_manifest){ 0 };
     if (!item->optional && !plan->allows_missing_parts)
         required_parts_add(plan, &m);
-    /* As for retention, every digest in the text counts, also in unknown media types. */
+    /* As for retention, every digest counts, also in unknown media types. The exception is a base image,
+     * which is recognized only in compact text. */
     struct format_needs needs = { 0 };
-    oci_digests_need(plan->arena, plan->order.package, data, &needs);
+    json_t *json = json_read(data, size, 0, NULL);
+    oci_digests_need(plan->arena, plan->order.package, json ? json_text(plan->arena, json) : data, &needs);
     const char *subject = m.has_subject ? manifest_path(plan->arena, image, &m.subject) : "";
     for (unsigned i = 0; i < needs.count; i++) {
         bool is_manifest = oci_manifest_at(plan->arena, needs.paths[i], &image, &digest);

@@ -147,6 +147,13 @@ def test_the_signer_chooses_the_hash(site, tmp_path, scheme):
     assert site.promote().status == 200
 
 
+def test_a_base_image_stays_behind(site, key):
+    base = push(site.admin, site.source, "base")["digest"]
+    image = push(site.admin, site.source, annotations={"org.opencontainers.image.base.digest": base})
+    sign(site.admin, site.source, image["digest"], key, "bundle")
+    assert site.promote().status == 200 and not site.has(base)
+
+
 def test_a_bad_key_is_not_saved(site, key, tmp_path):
     for keys, message in (
         ("", "key 1 is not a valid PEM public key"),
