@@ -258,23 +258,23 @@ static void the_applied_index_survives(void **state)
     struct pair *p = *state;
     meta_batch_begin(p->leader.meta);
     assert_int_equal(run(p, "setting.put", setting("a", 1)), OK);
-    p->index = 76;
+    p->index = 1076; /* above the entries of the migrations */
     commit_both(p);
     node_reopen(&p->leader);
     node_reopen(&p->follower);
-    assert_int_equal(meta_applied(p->leader.meta), 77);
-    assert_int_equal(meta_applied(p->follower.meta), 77);
-    meta_note_applied(p->follower.meta, 80);
-    meta_note_applied(p->follower.meta, 79); /* never back */
-    assert_int_equal(meta_applied(p->follower.meta), 80);
+    assert_int_equal(meta_applied(p->leader.meta), 1077);
+    assert_int_equal(meta_applied(p->follower.meta), 1077);
+    meta_note_applied(p->follower.meta, 1080);
+    meta_note_applied(p->follower.meta, 1079); /* never back */
+    assert_int_equal(meta_applied(p->follower.meta), 1080);
     struct meta_reader *r = meta_reader_open(p->follower.dir, NULL);
-    assert_int_equal(meta_reader_applied(r), 77); /* noted, not stored */
+    assert_int_equal(meta_reader_applied(r), 1077); /* noted, not stored */
     meta_store_applied(p->follower.meta);
-    assert_int_equal(meta_reader_applied(r), 80);
+    assert_int_equal(meta_reader_applied(r), 1080);
     meta_reader_close(r);
-    meta_note_applied(p->follower.meta, 81);
+    meta_note_applied(p->follower.meta, 1081);
     node_reopen(&p->follower);
-    assert_int_equal(meta_applied(p->follower.meta), 81);
+    assert_int_equal(meta_applied(p->follower.meta), 1081);
 }
 
 /* Two replicas have the same history if, and only if, they have applied the same entries in the same order.
