@@ -64,9 +64,9 @@ static json_t *fix_of(struct http_request *req, const struct explanation *e, con
         return NULL;
     if (strcmp(s->name, "policy") == 0 && s->verdict == EXPLAIN_REFUSED && e->package && e->version &&
         !strstr(s->text, REASON_VULNERABLE) && may(p, PERM_COOLDOWN_WRITE))
-        return fix("release this version", "POST", arena_printf(a, "%s/cooldown/unblock", repo),
-                   json_pack("{s:s, s:s, s:b}", "artifact", e->package, "version", e->version,
-                             "unless_malware", true));
+        return fix("allow this version", "POST", "/exceptions",
+                   json_pack("{s:s, s:s, s:s, s:s}", "subject", e->package, "version", e->version, "repo",
+                             s->repo, "reason", "suggested by explain"));
     if (strcmp(s->name, "negative cache") == 0 && e->path && may(p, PERM_REPO_REMOVE) &&
         may_repo(p, s->repo, REPO_DELETE))
         return fix("request this file from the upstream again", "DELETE",

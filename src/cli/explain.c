@@ -2,8 +2,26 @@
 /* `pantera explain`: why a URL is answered as it is. */
 #include <stdio.h>
 
+#include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "src/cli/cli.h"
+
+static int fix_apply(struct cli *cli, const json_t *fix)
+{
+    json_t *body = json_object_get(fix, "body");
+    struct cli_request r = { .method = json_get_text(fix, "method"),
+                             .path = json_get_text(fix, "path"),
+                             .text = body ? json_text(&cli->arena, json_incref(body)) : NULL };
+    json_t *answer = json_in(&cli->arena, cli_send(cli, &r));
+    int code = cli_report(cli, &r, answer);
+
+    if (code == CLI_OK)
+        return code;
+    enum cause cause = cause_received(json_string_at(answer, "cause"), json_get_text(answer, "message"));
+    if (cause == CAUSE_BLOCKED || cause == CAUSE_MALWARE)
+        cli_say("--fix never overrides a block. To do that, use `pantera allow` with --override-blocks.");
+    return code;
+}
 
 /* Shows what would help, or does it with --fix. */
 static int fixes(struct cli *cli, const json_t *steps)
@@ -18,9 +36,7 @@ static int fixes(struct cli *cli, const json_t *steps)
         if (!fix)
             continue;
         if (cli_option(cli, "fix") && !code)
-            code = cli_do(cli, json_string_value(json_object_get(fix, "method")),
-                          json_string_value(json_object_get(fix, "path")),
-                          json_incref(json_object_get(fix, "body")));
+            code = fix_apply(cli, fix);
         if (!code && !cli->json)
             printf("%s %s in '%s'\n", cli_option(cli, "fix") ? "done:" : "With --fix, this command would",
                    text, json_string_value(json_object_get(step, "repository")));

@@ -58,6 +58,14 @@ def test_a_block_is_overridden_only_on_request(cli, lib):
     assert "block " in cli("exception", "list", "--search", lib.proxy)
 
 
+def test_explain_does_not_override_a_block(cli, lib):
+    lib.block("1.0.0")
+    process = cli.start("explain", lib.proxy, "lib@1.0.0", "--fix")
+    errors = process.communicate(timeout=60)[1]
+    assert process.returncode == FAILED and "--override-blocks" in errors
+    lib.get(FILE, 403)
+
+
 @pytest.mark.parametrize("subject", [("CVE-2026-1234",), ("DSA-1234-1", "--finding")])
 def test_an_advisory_does_not_override_the_cooldown(cli, lib, subject):
     assert cli.json("allow", *subject, "--repo", lib.proxy, "--reason", "not reachable")["kind"] == "advisory"

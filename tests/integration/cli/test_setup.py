@@ -165,7 +165,7 @@ def test_explain(admin, tmp_path):
     ann, cli = Cli(tmp_path / "ann", server).login("ann"), Cli(tmp_path / "home", server).login()
     told = ann("explain", url)
     assert "The response is 403" in told and "mirror" not in told and "--fix" not in told, told
-    assert "release this version in 'mirror'" in cli("explain", url)
+    assert "allow this version in 'mirror'" in cli("explain", url)
     cli("explain", url, "--fix")
     assert "The response is 200" in cli("explain", url)
     assert "The response is 200" in cli("explain", "all", "lib")
