@@ -18,9 +18,12 @@ json_t *waiting_fix_json(struct arena *a, const char *repo, const struct needed_
                          const struct cooldown_verdict *verdict)
 {
     const char *reason = arena_printf(a, "fixes %s", json_string_value(json_array_get(fix->advisories, 0)));
-    const char *command =
-        arena_printf(a, "pantera allow %s %s --repo %s --reason %s", shell_quote(a, fix->package),
-                     shell_quote(a, version), shell_quote(a, repo), shell_quote(a, reason));
+    const char *subject = arena_printf(a, "%s %s", shell_quote(a, fix->package), shell_quote(a, version));
+    const char *options =
+        arena_printf(a, "--repo %s --reason %s", shell_quote(a, repo), shell_quote(a, reason));
+    bool looks_like_option = *fix->package == '-' || *version == '-';
+    const char *command = looks_like_option ? arena_printf(a, "pantera allow %s -- %s", options, subject)
+                                            : arena_printf(a, "pantera allow %s %s", subject, options);
 
     return json_pack("{s:s, s:s, s:s, s:s, s:o, s:o, s:o, s:s}", "repository", repo, "package", fix->package,
                      "version", version, "severity", severity_name(fix->severity), "advisories",

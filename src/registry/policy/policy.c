@@ -358,7 +358,22 @@ static void say_age(const struct policy_view *v, const struct cooldown_verdict *
         snprintf(ret, size, ", released %s ago", span(now - verdict->since_ms, time));
 }
 
-/* True if an advisory that rejects `version` is fixed in the higher version `candidate`. */
+/* The lowest of an advisory's fixes above `version`, or NULL. The others are for other branches. */
+static const char *next_fix(const struct meta_format *rules, struct arena *a, const char *fixes,
+                            const char *version)
+{
+    const char *lowest = NULL;
+
+    for (char *rest = arena_strdup(a, fixes); rest;) {
+        const char *fix = strsep(&rest, " ");
+        if (*fix && rules->version_compare(fix, version) > 0 &&
+            (!lowest || rules->version_compare(fix, lowest) < 0))
+            lowest = fix;
+    }
+    return lowest;
+}
+
+/* True if `candidate` is the next fix of an advisory that rejects `version`. */
 static bool is_fix_of(const struct policy_view *v, struct arena *a, const char *version,
                       const char *candidate)
 {
@@ -367,10 +382,9 @@ static bool is_fix_of(const struct policy_view *v, struct arena *a, const char *
     for (const struct policy_block *b = v->blocks; b < v->blocks + v->block_count; b++) {
         if (!b->fixes || !range_blocks(rules, b->versions, version))
             continue;
-        for (char *fixes = arena_strdup(a, b->fixes); fixes;)
-            if (version_is(rules, candidate, strsep(&fixes, " ")) &&
-                rules->version_compare(candidate, version) > 0)
-                return true;
+        const char *fix = next_fix(rules, a, b->fixes, version);
+        if (fix && version_is(rules, candidate, fix))
+            return true;
     }
     return false;
 }

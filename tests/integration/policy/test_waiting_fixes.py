@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Which security fixes are reported as being in cooldown. test_advisory_rule.py tries every format."""
 import itertools
+import shlex
 
+from command_line import Cli
 from format_bench import WEEK, tarred
 from moving_names import date
 from osv_feeds import CRITICAL, day, import_records, osv_record
@@ -13,8 +15,8 @@ NUMBERS = itertools.count()
 class Package:
     """An npm package whose versions have the given ages in days, behind a proxy with a cooldown."""
 
-    def __init__(self, bench, ages, proxy=None):
-        self.bench, self.admin, self.name = bench, bench.admin, f"lib{next(NUMBERS)}"
+    def __init__(self, bench, ages, proxy=None, prefix="lib"):
+        self.bench, self.admin, self.name = bench, bench.admin, f"{prefix}{next(NUMBERS)}"
         self.proxy = proxy or bench.proxy("npm", cooldown=WEEK)
         versions = {}
         for version in ages:
@@ -85,7 +87,8 @@ def test_the_list_follows_the_present_rules(bench):
     for subject in (f"{package.name}@1.0.1", package.name, record["id"]):
         bench.admin.must("POST", "/exceptions", {"subject": subject, "repo": package.proxy, "reason": "test"})
         assert not package.waiting()
-        [remove] = [e["remove"] for e in bench.admin.must("GET", f"/exceptions?search={package.name}")["items"]]
+        [exception] = bench.admin.must("GET", f"/exceptions?search={package.name}")["items"]
+        remove = exception["remove"]
         bench.admin.must(remove["method"], remove["path"], remove.get("body"))
         wait_until("the fix", package.waiting)
 
@@ -105,6 +108,24 @@ def test_a_rejection_names_the_fix_only_while_it_waits(bench):
     wait_until("the hint", lambda: b"the fix 1.0.1 is in cooldown" in package.download("1.0.0", 403).body)
     bench.admin.must("POST", "/exceptions", {"subject": package.name, "reason": "trusted"})
     assert b"cooldown" not in package.download("1.0.0", 403).body
+
+
+def test_a_rejection_names_only_the_fix_of_its_branch(bench):
+    proxy = bench.proxy("npm", cooldown=WEEK, advisories={"refuse_from": "critical"})
+    package = Package(bench, {"9.0.0": 100, "9.0.1": 1, "10.0.0": 100, "10.0.1": 1}, proxy)
+    package.advise("introduced 0, fixed 9.0.1, introduced 10.0.0, fixed 10.0.1", severity=CRITICAL)
+    package.download("10.0.1", 403)
+    wait_until("the hint", lambda: b"the fix 10.0.1 is in cooldown" in package.download("10.0.0", 403).body)
+    assert b"cooldown" not in package.download("9.0.0", 403).body
+
+
+def test_the_command_works_for_a_name_that_begins_with_a_dash(bench, tmp_path):
+    package = Package(bench, {"1.0.0": 100, "1.0.1": 1}, prefix="-lib")
+    package.download("1.0.0")
+    package.advise("introduced 0, fixed 1.0.1")
+    command = wait_until("the fix", package.waiting)["1.0.1"]["command"]
+    Cli(tmp_path, f"http://127.0.0.1:{bench.node.api_port}").login()(*shlex.split(command)[1:])
+    package.download("1.0.1")
 
 
 def test_a_fix_is_visible_only_to_readers_of_its_package(bench):
