@@ -12,6 +12,7 @@
 #include "api/repositories/repositories.h"
 #include "pantera/base/json.h"
 #include "pantera/base/typed.h"
+#include "pantera/format/policies.h"
 #include "pantera/meta/advisories/advisory.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/policy/notation.h"
@@ -60,9 +61,17 @@ static enum err only_proxy_choose(struct http_request *req, const char *family, 
     return OK;
 }
 
+/* Such as "8", "1.22" and "27-dind", but not the packages "2to3" and "7zip". */
+static bool is_numbered_tag(const char *text)
+{
+    size_t digits = strspn(text, "0123456789");
+
+    return digits > 0 && (!text[digits] || strchr(".-@", text[digits]));
+}
+
 /* Removes the format from a subject such as "npm:left-pad" or a package URL, which other commands require.
- * `type` is that of the given repository, or NULL. Another format's name is part of the package's name, as in
- * the image "php:8". */
+ * `type` is that of the given repository, or NULL. Some images are named like a format, as "php:8" and
+ * "docker:27-dind" are, and keep their names. */
 static enum err format_strip(struct http_request *req, const char *type, struct why *why)
 {
     struct arena *a = &req->arena;
@@ -73,6 +82,16 @@ static enum err format_strip(struct http_request *req, const char *type, struct 
     const char *family = type_family(a, json_get_text(named, "format"));
     if (type && strcmp(type_family(a, type), family) != 0)
         return OK;
+    const char *after_colon = strchr(json_get_text(body, "subject"), ':') + 1;
+    bool is_image = format_enforces(family, FORMAT_PULL_RULE);
+    bool may_be_tag = (is_image || !type) && !json_string_at(body, "version");
+    if (may_be_tag && is_numbered_tag(after_colon))
+        return OK;
+    if (may_be_tag && is_image && !strpbrk(after_colon, ":@/*?"))
+        return fail_input(why, "subject",
+                          "'%.60s' can be an image, or a tag of the image '%s'; omit the format, or "
+                          "specify the tag as the version",
+                          after_colon, family);
     if (json_string_at(named, "versions") && json_string_at(body, "version"))
         return fail_input(why, "version", "the package URL already includes a version; specify it only once");
     json_object_set(body, "subject", json_object_get(named, "package"));
@@ -136,6 +155,7 @@ static void on_version_allowed(struct http_request *req, json_t *result)
 
 static void on_package_allowed(struct http_request *req, json_t *result)
 {
+    exception_ids_warn(req, result, "p");
     created_reply(req, "package");
 }
 
@@ -146,6 +166,7 @@ static void on_advisory_allowed(struct http_request *req, json_t *result)
     if (!json_flag_at(req->call->body, "finding") &&
         findings_of_advisory(worker_of(req)->reader, &req->arena, id).count == 0)
         reply_warn(req, "no advisory has the ID '%s' yet", id);
+    exception_ids_warn(req, result, "a");
     created_reply(req, "advisory");
 }
 

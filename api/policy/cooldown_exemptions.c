@@ -109,6 +109,7 @@ static bool understood(struct http_request *req, const struct cooldown_exemption
 
 static void created(struct http_request *req, json_t *result)
 {
+    exception_ids_warn(req, result, "");
     reply_done(req, 201, json_incref(result));
 }
 

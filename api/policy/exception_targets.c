@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
 #include "pantera/meta/policy/notation.h"
 
 enum { NAMES_SHOWN = 8 };
@@ -94,12 +95,22 @@ static void series_continue(struct http_request *req, json_t *result)
         api_propose(req, s->op, args, series_continue);
         return;
     }
-    if (json_array_size(s->ids) > 1) {
+    if (json_array_size(s->ids) > 1)
         json_object_set(s->first_result, "ids", s->ids);
-        reply_warn(req, "each member has its own entry; to undo this, remove all of these IDs: %s",
-                   json_text(&req->arena, json_incref(s->ids)));
-    }
     s->then(req, s->first_result);
+}
+
+void exception_ids_warn(struct http_request *req, const json_t *result, const char *prefix)
+{
+    struct strbuf list = strbuf_in(&req->arena);
+    const json_t *id;
+    size_t i;
+
+    json_array_foreach (json_object_get(result, "ids"), i, id)
+        strbuf_printf(&list, "%s%s%lld", i ? "," : "", prefix, (long long)json_integer_value(id));
+    if (list.length)
+        reply_warn(req, "each member has its own entry; to undo this, remove all of these IDs: [%s]",
+                   list.text);
 }
 
 void exception_propose(struct http_request *req, const char *op, json_t *args, struct exception_scope scope,

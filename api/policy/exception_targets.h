@@ -31,5 +31,7 @@ json_t *exception_targets(struct http_request *req, const char *name, struct exc
  * results have an "id", `then` gets the first result, with all of them as "ids". */
 void exception_propose(struct http_request *req, const char *op, json_t *args, struct exception_scope scope,
                        void (*then)(struct http_request *req, json_t *result));
+/* For `then`: warns if there are several entries. `prefix` is how the route's list begins their ids. */
+void exception_ids_warn(struct http_request *req, const json_t *result, const char *prefix);
 
 #endif

@@ -298,6 +298,7 @@ void waivers_get(struct http_request *req)
 
 static void waiver_created(struct http_request *req, json_t *result)
 {
+    exception_ids_warn(req, result, "");
     reply_done(req, 201,
                json_pack("{s:O, s:O*, s:o}", "id", json_object_get(result, "id"), "ids",
                          json_object_get(result, "ids"), "packages",

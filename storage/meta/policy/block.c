@@ -473,6 +473,20 @@ static enum err campaigns_replace(struct txn *t, const struct block *b, const js
     return block_campaigns_add(t, b->id, &subject, names, why);
 }
 
+/* An allowed version overrides only older blocks. If someone allowed it while this block did not apply, they
+ * have not confirmed that, so the block counts as new once it does apply. `before`: the unchanged block. */
+static void block_date_renew(struct txn *t, const struct block *before)
+{
+    check(
+        !sql_do(t,
+                "UPDATE block SET created_ms = ?1 WHERE id = ?2 AND until_ms > ?1 AND EXISTS ("
+                "SELECT 1 FROM repository r CROSS JOIN cooldown_decision d ON d.repo_id = r.id "
+                "WHERE d.key >= block.key AND d.key < block.key || '0' AND d.decided_ms >= block.created_ms "
+                "AND NOT instr(block.exempt, ',' || r.id || ',') "
+                "AND (instr(?3, ',' || r.id || ',') OR d.decided_ms >= ?4))",
+                "iisi", txn_now(t), before->id, before->exempt, before->until_ms));
+}
+
 enum err op_block_change(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *reason = arg_text(args, "reason"), *exempt = NULL;
@@ -495,6 +509,7 @@ enum err op_block_change(struct txn *t, const json_t *args, json_t **ret_result,
                   "UPDATE block SET reason = ifnull(?, reason), exempt = ifnull(?, exempt), "
                   "until_ms = iif(?3, ?3, until_ms) WHERE id = ?4",
                   "ssii", reason, exempt, until, id));
+    block_date_renew(t, &b);
     return json_is_array(campaigns) ? campaigns_replace(t, &b, campaigns, why) : OK;
 }
 

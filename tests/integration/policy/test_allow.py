@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """One route makes every kind of exception, and one list shows and removes them."""
+import re
+
 import pytest
 
 from moving_names import NpmLatest
 from osv_feeds import CRITICAL, import_records, osv_record
-from pantera import PASSWORD, Client
+from pantera import PASSWORD, Client, wait_until
 
 
 def listed(client):
@@ -64,7 +66,8 @@ def test_a_block_is_overridden_only_on_request(bench, young, reason, cause):
     bench.block(format="npm", package="lib", versions="<2", reason=reason)
     for repo in (young.proxy, group):
         refusal = allow(young, "lib@1.0.0", repo=repo)
-        assert (refusal.status, refusal.json()["cause"]) == (409, cause) and reason in refusal.json()["message"]
+        assert (refusal.status, refusal.json()["cause"]) == (409, cause)
+        assert reason in refusal.json()["message"]
     bench.admin.must("DELETE", f"/repositories/{group}")
     assert allow(young, "lib", override_blocks=True).status == 400
     assert allow(young, "lib").status == allow(young, "lib@1.0.0", repo=None).status == 201
@@ -98,6 +101,46 @@ def test_each_exempt_repository_of_a_block_is_an_exception(bench, young):
     assert [exception["id"] for exception in listed(bench.admin)] == [exceptions[other]["id"]]
 
 
+@pytest.mark.parametrize("gap", ["exempt", "expired"])
+def test_a_version_allowed_while_a_block_did_not_apply_does_not_override_it(bench, young, gap):
+    terms = {"exempt": [young.proxy]} if gap == "exempt" else {"expires": "1s"}
+    bench.block(format="npm", package="lib", **terms)
+    wait_until("the exception", lambda: allow(young, "lib@1.0.0").status == 201)
+    assert status(young) == 200
+    path = f"/blocks/{bench.blocks[0]}"
+    bench.admin.must("PUT", path, {"exempt": [], "expires": "1d"})
+    assert status(young) == 403
+    assert listed(bench.admin)[0]["overrides"]["blocks"] == []
+
+    assert allow(young, "lib@1.0.0", override_blocks=True).status == 201
+    bench.admin.must("PUT", path, {"reason": "confirmed", "expires": "2d"})
+    assert status(young) == 200
+
+
+@pytest.mark.parametrize("subject", ["l*", "CVE-2026-1"])
+def test_the_warning_about_a_group_has_the_ids_of_the_list(bench, young, subject):
+    second = bench.proxy("npm")
+    group = bench.repository("npm-group", members=[young.proxy, second])
+    warnings = allow(young, subject, repo=group).json()["warnings"]
+    [ids] = re.findall(r"these IDs: \[(.*?)\]", " ".join(warnings))
+    assert set(ids.split(",")) == {exception["id"] for exception in listed(bench.admin)}
+    for name in (group, second):
+        bench.admin.must("DELETE", f"/repositories/{name}")
+
+
+def test_an_image_can_be_named_like_a_format(bench, young):
+    images, packages = bench.proxy("docker"), bench.proxy("php")
+    for subject, repo, allowed in (("docker:27-dind", images, ("docker", "27-dind", images)),
+                                   ("docker:nginx:1", images, ("nginx", "1", images)),
+                                   ("php:8.3", None, ("php:8.3", None, None)),
+                                   ("npm:7zip", None, ("7zip", None, young.proxy))):
+        made = allow(young, subject, repo=repo).json()
+        assert (made["subject"], made["version"], made["repo"]) == allowed
+    assert "a tag of the image 'docker'" in allow(young, "docker:dind", repo=images).json()["message"]
+    for name in (images, packages):
+        bench.admin.must("DELETE", f"/repositories/{name}")
+
+
 def test_a_format_without_a_repository_must_not_be_ambiguous(bench, young):
     second = bench.proxy("npm")
     refusal = allow(young, "npm:lib@1.0.0", repo=None)
@@ -116,7 +159,7 @@ def test_exceptions_need_the_right_to_read_their_repository(bench, young):
     bench.admin.must("PUT", "/users/stranger", {"pass": PASSWORD, "roles": ["stranger"]})
     stranger = Client(bench.node, "stranger", PASSWORD)
     assert (len(listed(bench.admin)), listed(stranger)) == (4, [])
-    for body in ({"subject": "lib@2.0.0", "repo": young.proxy}, {"subject": "npm:lib@2.0.0"}, {"subject": "lib"},
-                 {"subject": "CVE-2026-2"}):
+    for body in ({"subject": "lib@2.0.0", "repo": young.proxy}, {"subject": "npm:lib@2.0.0"},
+                 {"subject": "lib"}, {"subject": "CVE-2026-2"}):
         assert stranger.api("POST", "/exceptions", {**body, "reason": "mine"}).status in (400, 403, 404)
     assert len(listed(bench.admin)) == 4
