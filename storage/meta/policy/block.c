@@ -482,6 +482,7 @@ static void block_date_renew(struct txn *t, const struct block *before)
                 "UPDATE block SET created_ms = ?1 WHERE id = ?2 AND until_ms > ?1 AND EXISTS ("
                 "SELECT 1 FROM repository r CROSS JOIN cooldown_decision d ON d.repo_id = r.id "
                 "WHERE d.key >= block.key AND d.key < block.key || '0' AND d.decided_ms >= block.created_ms "
+                "AND substr(d.key, length(block.key) + 1, 1) IN ('', '/') " /* the package, or a part */
                 "AND NOT instr(block.exempt, ',' || r.id || ',') "
                 "AND (instr(?3, ',' || r.id || ',') OR d.decided_ms >= ?4))",
                 "iisi", txn_now(t), before->id, before->exempt, before->until_ms));
