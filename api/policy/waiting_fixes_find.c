@@ -167,7 +167,9 @@ static void request_end(void *search)
 
 static void check_postpone(const struct candidate *c, uint64_t delay_ms)
 {
-    json_object_set_new(history.due_ms, c->identity, json_integer((json_int_t)(clock_mono_ms() + delay_ms)));
+    uint64_t due_ms = clock_mono_ms() + delay_ms;
+
+    json_object_set_new(history.due_ms, c->identity, json_integer((json_int_t)due_ms));
 }
 
 /* `released_ms` 0: unknown, or the row of a denied download has it. */
@@ -197,10 +199,10 @@ static void index_read(struct periodic_run *run)
     struct fix_search *s = run->state;
     const struct candidate *c = &s->candidates[s->next - 1];
     const struct repo *repo = registry_repo(run->worker->registry, c->repo);
-    char *lines = repo && s->explanation.held ? arena_strdup(&run->arena, s->explanation.held) : NULL;
+    char *lines = s->explanation.held ? arena_strdup(&run->arena, s->explanation.held) : NULL;
 
     request_end(s);
-    for (struct held_version h; held_next(&lines, &h);) {
+    for (struct held_version h; repo && held_next(&lines, &h);) {
         if (h.repo_id == repo->id && version_is(type_rules(repo->type), h.version, c->fix.version)) {
             fix_mark_if_waiting(s, repo, h.version, h.released_ms);
             return;

@@ -23,8 +23,8 @@ struct page_file {
 /* `entry` comes from span_read. False: it has no name that can be used in a path. */
 bool page_file_read(struct arena *a, struct span entry, struct page_file *ret);
 bool page_file_knows(struct span key);
-/* Whether an unknown field of a page or a file can be passed on. A URL could have a token, or lead to files that
- * no policy has checked, and a key with an escape could be another spelling of "url". */
+/* Whether an unknown field of a page or a file can be passed on. A URL could have a token, or lead to files
+ * that no policy has checked, and a key with an escape could be another spelling of "url". */
 bool page_field_is_harmless(struct span key, struct span value);
 
 /* The folders between "/packages/" and the name in the upstream's URL, such as "ab/cd/0123/". A client finds

@@ -551,8 +551,7 @@ enum err op_cooldown_unrelease(struct txn *t, const json_t *args, json_t **ret_r
     if (synonym && config_is_third_party(type, repo_settings_get(t, id)))
         count += decisions_delete(t, id, type, synonym, w.versions);
     return count ? OK
-                 : fail(why, ERR_NOT_FOUND, "no exception was found for %.100s %.60s", w.name,
-                        w.versions);
+                 : fail(why, ERR_NOT_FOUND, "no exception was found for %.100s %.60s", w.name, w.versions);
 }
 
 enum err op_cooldown_unblock_all(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
