@@ -8,10 +8,8 @@
 #include "pantera/base/text.h"
 #include "pantera/packages/package.h"
 #include "pantera/packages/unknown.h"
-#include "pantera/registry/reach.h"
-#include "pantera/registry/entry_owners.h"
+#include "pantera/registry/admit.h"
 #include "pantera/registry/recall.h"
-#include "pantera/registry/undated.h"
 
 const char *package_hosted(struct arena *a, const char *path, const char *package)
 {
@@ -31,41 +29,21 @@ struct refusal { /* of the last release that the policy left out */
     const char *version, *reason;
 };
 
-static struct policy_verdict_of release_verdict(const struct document_source *s, const struct release *r)
+static struct policy_verdict_of release_admit(const struct document_request *q,
+                                              const struct document_source *s, const struct releases *all,
+                                              const struct release *r, enum entry_check checked)
 {
-    const struct release_file *file = r->file_count ? r->files : NULL;
-    const struct digest_values *digests = file ? &file->digests : NULL;
+    struct index_entry entry = { .version = r->version,
+                                 .path = r->file_count ? r->files->path : NULL,
+                                 .digests = r->file_count ? &r->files->digests : NULL,
+                                 .released_ms = r->released_ms,
+                                 .check = checked,
+                                 .is_whole_version = !r->variant,
+                                 .is_listed = releases_find(all, release_key(r), r->variant) != NULL };
 
-    return policy_judge_entry(s, r->version, r->released_ms, digests, file && s->proxied ? file->path : NULL);
-}
-
-static bool is_allowed(const struct document_source *s, const struct release *r, struct refusal *last)
-{
-    if (!s->policy)
-        return true;
-    struct policy_verdict_of v = release_verdict(s, r);
-    recall_note(s->recall, NULL, r->version, v);
-    if (!v.allowed)
-        *last = (struct refusal){ r->version, v.reason };
-    return v.allowed;
-}
-
-/* False: the result has the release already, or an earlier member owns it. */
-static bool release_claim(const struct document_request *q, const struct document_source *s,
-                          const struct releases *all, const struct release *r)
-{
-    if (releases_find(all, release_key(r), r->variant))
-        return false;
-    if (!q->owners)
-        return true;
-    const struct claimed_entry entry = {
-        .version = r->version,
-        .unit = arena_printf(q->arena, "%s %s", release_key(r), r->variant ? r->variant : ""),
-        .path = r->file_count ? r->files->path : NULL,
-        .digests = r->file_count ? &r->files->digests : NULL,
-        .is_whole_version = !r->variant,
-    };
-    return entry_claim(q->owners, s, &entry);
+    if (q->owners)
+        entry.unit = arena_printf(q->arena, "%s %s", release_key(r), r->variant ? r->variant : "");
+    return index_admit(&(struct admission){ .owners = q->owners }, s, &entry);
 }
 
 static void merge(const struct document_request *q, struct releases *all, const struct document_source *s,
@@ -75,17 +53,19 @@ static void merge(const struct document_request *q, struct releases *all, const 
 
     for (unsigned i = 0; i < from->count && !budget_spent(); i++) {
         const struct release *r = &from->list[i];
-        if (!release_claim(q, s, all, r))
-            recall_note_available(s->recall, NULL, r->version);
-        else if (is_allowed(s, r, last))
+        const struct policy_verdict_of verdict = release_admit(q, s, all, r, CHECK_POLICY);
+        if (verdict.allowed)
             releases_add(all, r);
+        else if (verdict.reason)
+            *last = (struct refusal){ r->version, verdict.reason };
         if (unknown->texts && !releases_find(all, release_key(r), r->variant)) {
             unknown_fields_hide(unknown, r->version);
             unknown_fields_hide(unknown, release_key(r));
         }
     }
     for (const struct served_entry *entry; (entry = recall_next(s->recall));)
-        if (upstream_release_read(all->arena, entry->text, &recalled) && release_claim(q, s, all, &recalled))
+        if (upstream_release_read(all->arena, entry->text, &recalled) &&
+            release_admit(q, s, all, &recalled, CHECK_NO_POLICY).allowed)
             releases_add(all, &recalled);
 }
 
@@ -158,26 +138,4 @@ enum err package_locate(const struct document_source *index, const struct file_w
             return OK;
         }
     return e ? e : fail(why, ERR_NOT_FOUND, "'%.200s' is not in the upstream index", want->path);
-}
-
-bool package_allowed(const struct document_source *s, const struct listed_version *entry)
-{
-    struct policy_verdict_of v = { .allowed = true };
-    bool is_dated = entry->released_ms > 0;
-    struct arena a;
-
-    if (!reach_has(s->reach, NULL, entry->package))
-        return false;
-    if (!s->policy)
-        return true;
-    arena_init(&a);
-    const char *name = arena_printf(&a, "%s %s", entry->package, entry->version);
-    if (is_dated)
-        v = policy_judge(s->policy, name, entry->released_ms, entry->digests);
-    /* The date of the file can be later than the one in the index. Then a refused download has left a row. */
-    if (v.allowed && !(is_dated && entry->dates_download))
-        v = policy_known(s->policy, name, entry->digests);
-    arena_release(&a);
-    recall_note(s->recall, entry->package, entry->version, v);
-    return v.allowed;
 }

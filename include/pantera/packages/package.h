@@ -348,16 +348,6 @@ void package_about(struct http_request *req, const struct repo *repo, const char
 const char *package_hosted(struct arena *a, const char *path, const char *package);
 enum err package_compose(const struct document_request *q, const struct document_source *sources,
                          unsigned count, struct buf *ret, struct document_answer *answer, struct why *why);
-struct listed_version {
-    const char *package, *version;
-    int64_t
-        released_ms; /* 0: unknown, so the cooldown leaves out only versions whose download it has refused */
-    const struct digest_values *digests; /* or NULL */
-    bool dates_download; /* the download has this date too, so a younger file of the version does not count */
-};
-/* For `compose` of a catalog (document_kind.catalog): false if the policy or the caller's reach leaves the
- * entry out. */
-bool package_allowed(const struct document_source *s, const struct listed_version *entry);
 /* For `render`: tells the client in the header X-Pantera-Left-Out that the index lacks this version, because
  * clients cannot read its entry. */
 void package_left_out(const struct document_request *q, struct document_answer *answer, const char *version);

@@ -7,7 +7,8 @@
 
 #include "pantera/registry/document.h"
 
-/* True if a catalog may list `package` from `source`. Otherwise it treats the entry as absent, so that
+/* For a list of names without versions, which index_admit (admit.h) cannot describe.
+ * True if a catalog may list `package` from `source`. Otherwise it treats the entry as absent, so that
  * another member can supply the package. `rules` come from registry_name_rules, and end at a line break.
  * `hosted`: a source with `is_own` has the package now. Pure. */
 bool name_rules_allow(const char *rules, const struct document_source *source, const char *package,

@@ -51,8 +51,7 @@ const char *registry_spelling(struct registry *r, struct arena *a, const struct 
 
 /* The rules by which a group decides which packages it asks upstream about, as one line of text.
  * Needed for a document that lists many packages (a catalog): put the rules into its `variant`,
- * and let `compose` call name_rules_allow (denied.h) for each package. On the loop; the text is the
- * arena's. */
+ * and let `compose` pass them to index_admit (admit.h). On the loop; the text is the arena's. */
 const char *registry_name_rules(struct registry *r, struct arena *a, const struct repo *repo);
 
 /* --- cooldown policy: checked for indexes and for files --- */
@@ -209,7 +208,7 @@ struct document_request {
     struct arena *arena;         /* for compose's own use */
     /* `compose` may call spool_drain for its result, which then does not stay in memory; or NULL */
     struct spool *spool;
-    struct entry_owners *owners; /* entry_owners.h; NULL: no member competes with another */
+    struct entry_owners *owners; /* for admit.h; NULL: no member competes with another */
 };
 /* A composed document can consist of several files that belong together, such as a signed text and the
  * indexes whose digests it contains. The document is their joined bytes; document.file chooses the one to

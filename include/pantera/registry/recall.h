@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keeps a version listed while its successor is in cooldown, even if upstream has dropped it.
  * What:      `locate` returns a file's entry (file_facts.entry), and a proxy with a cooldown stores it with
- *            the file. `compose` notes the verdict on each of upstream's versions, and then adds the entries
- *            that recall_next returns.
+ *            the file. index_admit notes the verdict on each of upstream's versions, and `compose` then adds
+ *            the entries that recall_next returns.
  * Not for:   registries whose versions are permanent. They remove one only if it is broken or harmful.
  * Rule:      a stored file is recalled if the policy allows it, and if the next version that upstream lists
  *            is in cooldown. That can be the same version with other bytes. Blocked versions do not count.
@@ -16,8 +16,6 @@
 /* Upstream lists this version. `package` NULL: the index is about one package. */
 void recall_note(struct recall *r, const char *package, const char *version,
                  struct policy_verdict_of verdict);
-/* The same for a version that needs no verdict, because an earlier member offers it. */
-void recall_note_available(struct recall *r, const char *package, const char *version);
 /* The next entry to add, or NULL. Among those of one version, the newest file comes first. */
 const struct served_entry *recall_next(struct recall *r);
 /* For a document with several indexes: begins the next one, with the entries that belong in it. */

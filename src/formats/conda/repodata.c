@@ -6,6 +6,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/admit.h"
 #include "pantera/registry/denied.h"
 #include "pantera/registry/recall.h"
 #include "pantera/reply.h"
@@ -53,10 +54,11 @@ static bool is_taken(struct merge *m, const char *package)
 
 static bool is_allowed(const struct document_source *s, const struct conda_record *r)
 {
-    const struct listed_version entry = { r->name, r->version, r->released_ms, &r->digests,
-                                          .dates_download = true };
+    const struct index_entry entry = {
+        .package = r->name, .version = r->version, .digests = &r->digests, .released_ms = r->released_ms
+    };
 
-    return package_allowed(s, &entry);
+    return index_admit(&ADMISSION_BY_POLICY, s, &entry).allowed;
 }
 
 static void record_take(struct merge *m, struct span file, struct span record)

@@ -10,7 +10,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/registry/entry_owners.h"
+#include "pantera/registry/admit.h"
 #include "pantera/registry/stage.h"
 #include "pantera/registry/task.h"
 #include "pantera/worker.h"
@@ -232,11 +232,12 @@ static void tags_source(struct worker *w, const struct repo *repo, const char *p
     arena_release(&a);
 }
 
-/* True if the policy is known to block the tag. A tag that no client has requested yet is judged at
- * its first request. */
-static bool is_held(const struct document_source *s, const char *tag)
+/* A tag that no client has requested yet is judged at its first request. */
+static bool is_shown(struct entry_owners *owners, const struct document_source *s, const char *tag)
 {
-    return s->policy && !policy_known(s->policy, tag, NULL).allowed;
+    const struct index_entry entry = { .version = tag, .check = CHECK_KNOWN_VERDICTS };
+
+    return index_admit(&(struct admission){ .owners = owners }, s, &entry).allowed;
 }
 
 static int by_bytes(const void *left, const void *right)
@@ -255,7 +256,7 @@ static bool names_read(struct oci_names *n, struct entry_owners *owners, const s
             const char *tag = json_string_value(item);
             if (n->count == TAGS_LISTED || !tag || !oci_tag_valid(tag))
                 continue;
-            if (entry_claim(owners, s, &(struct claimed_entry){ .version = tag }) && !is_held(s, tag))
+            if (is_shown(owners, s, tag))
                 oci_names_add(n, tag);
         }
         json_decref(page);

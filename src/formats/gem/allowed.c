@@ -15,6 +15,7 @@
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/suite.h"
+#include "pantera/registry/admit.h"
 #include "pantera/registry/reach.h"
 #include "src/formats/gem/gem.h"
 
@@ -103,9 +104,9 @@ static bool is_allowed(struct sieve *s, const char *name, const char *number)
     const json_t *date = json_object_size(s->dates)
                              ? json_object_get(s->dates, arena_printf(&s->arena, "%s %s", name, number))
                              : NULL;
-    const struct listed_version entry = { name, version, json_integer_value(date), .dates_download = true };
+    const struct index_entry entry = { name, version, .released_ms = json_integer_value(date) };
 
-    return *number == '-' || package_allowed(s->source, &entry);
+    return *number == '-' || index_admit(&ADMISSION_BY_POLICY, s->source, &entry).allowed;
 }
 
 /* "NAME NUMBER,NUMBER DIGEST". A line needs a number, so one that loses all gets a removal ("-NUMBER"). */

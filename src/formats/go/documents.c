@@ -15,7 +15,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/registry/entry_owners.h"
+#include "pantera/registry/admit.h"
 #include "pantera/registry/stage.h"
 #include "pantera/reply.h"
 #include "src/formats/go/moving.h"
@@ -124,6 +124,7 @@ static void leave_out(struct line *lines, unsigned count, const char *dates, con
 static enum err list_compose(const struct document_request *q, const struct document_source *sources,
                              unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
 {
+    const struct admission to = { .owners = q->owners };
     unsigned most = 0, n = 0;
     const char *unknown = NULL, *last = NULL;
     struct line *lines;
@@ -138,7 +139,9 @@ static enum err list_compose(const struct document_request *q, const struct docu
             return fail(why, ERR_UPSTREAM, "'%.60s' returned an invalid version list for '%.120s'",
                         sources[i].repo, q->path);
         for (const struct line *l = lines + n, *end = l + found; l < end; l++)
-            if (entry_claim(q->owners, &sources[i], &(struct claimed_entry){ .version = l->version }))
+            if (index_admit(&to, &sources[i],
+                            &(struct index_entry){ .version = l->version, .check = CHECK_NO_POLICY })
+                    .allowed)
                 lines[n++] = *l;
     }
     if (n)
@@ -237,14 +240,14 @@ static enum err info_compose(const struct document_request *q, const struct docu
 
     for (unsigned i = 0; i < count; i++) {
         struct info info = { 0 };
-        struct policy_verdict_of v = { .allowed = true };
         if (!info_read(q->arena, &sources[i], &info))
             return fail(why, ERR_UPSTREAM, "'%.60s' returned invalid version information for '%.120s'",
                         sources[i].repo, q->path);
-        if (!entry_claim(q->owners, &sources[i], &(struct claimed_entry){ .version = info.version }))
+        const struct index_entry entry = { .version = info.version, .released_ms = info.released_ms };
+        struct policy_verdict_of v =
+            index_admit(&(struct admission){ .owners = q->owners }, &sources[i], &entry);
+        if (!v.allowed && !v.reason) /* Another member owns it. */
             continue;
-        if (sources[i].policy)
-            v = policy_judge(sources[i].policy, info.version, info.released_ms, NULL);
         if (has_variant(q, VARIANT_MOVING))
             info.candidates = go_candidates(q->arena, &sources[i], info.version, v.allowed);
         if (!v.allowed && !info.candidates.count) {

@@ -10,8 +10,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/registry/denied.h"
-#include "pantera/registry/entry_owners.h"
+#include "pantera/registry/admit.h"
 #include "pantera/registry/recall.h"
 #include "src/formats/helm/helm.h"
 
@@ -113,14 +112,19 @@ static int lines_compare(const void *left, const void *right)
     return order ? order : (a->position > b->position) - (a->position < b->position);
 }
 
-static bool line_claim(const struct document_request *q, const struct chart_line *line,
-                       const struct digest_values *digests)
+static bool line_admit(const struct chart_merge *m, const struct chart_line *line, bool is_listed)
 {
-    if (!q->owners)
-        return true;
-    const char *path = helm_chart_path(q->arena, line->name, line->version);
-    return entry_claim(q->owners, line->source,
-                       &(struct claimed_entry){ line->name, line->version, path, path, digests });
+    const struct document_request *q = m->request;
+    const struct digest_values digests = digests_of_sha256(line->digest);
+    struct index_entry entry = { .package = line->name,
+                                 .version = line->version,
+                                 .digests = &digests,
+                                 .released_ms = line->created_ms,
+                                 .is_listed = is_listed };
+
+    if (q->owners)
+        entry.unit = entry.path = helm_chart_path(q->arena, line->name, line->version);
+    return index_admit(&(struct admission){ q->owners, q->variant, m->hosted }, line->source, &entry).allowed;
 }
 
 /* Sorts the lines, and keeps one for each version whose owner's chart is allowed. */
@@ -138,17 +142,7 @@ static void lines_choose(struct chart_merge *m)
             name = line.name;
             json_object_clear(seen);
         }
-        struct digest_values digests = digests_of_sha256(line.digest);
-        const struct listed_version listed = { name, line.version, line.created_ms, &digests,
-                                               .dates_download = true };
-        if (!name_rules_allow(m->request->variant, line.source, name, json_object_get(m->hosted, name)))
-            continue;
-        if (json_object_get(seen, line.version)) {
-            recall_note_available(line.source->recall, name, line.version);
-            continue;
-        }
-        bool may_supply = line_claim(m->request, &line, &digests);
-        if (!package_allowed(line.source, &listed) || !may_supply)
+        if (!line_admit(m, &line, json_object_get(seen, line.version) != NULL))
             continue;
         json_object_set_new(seen, line.version, json_true());
         m->lines[kept++] = line;

@@ -18,7 +18,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/lines.h"
-#include "pantera/registry/entry_owners.h"
+#include "pantera/registry/admit.h"
 #include "src/formats/maven/builds.h"
 #include "src/formats/maven/path.h"
 #include "src/formats/maven/version.h"
@@ -95,7 +95,8 @@ void maven_leave_out(struct maven_metadata *m, struct entry_owners *owners, cons
 
     for (unsigned i = 0; i < m->version_count; i++) {
         const char *version = m->versions[i];
-        if (entry_claim(owners, s, &(struct claimed_entry){ .version = version }) &&
+        const struct index_entry entry = { .version = version, .check = CHECK_NO_POLICY };
+        if (index_admit(&(struct admission){ .owners = owners }, s, &entry).allowed &&
             (!s->policy || keeps(&f, version)))
             m->versions[kept++] = version;
     }

@@ -11,13 +11,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/registry/admit.h"
 #include "pantera/registry/findings.h"
 #include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/parse/span_stream.h"
-#include "pantera/registry/entry_owners.h"
 #include "pantera/registry/targets.h"
 #include "pantera/reply/explain.h"
 #include "src/formats/common/validate.h"
@@ -217,39 +217,30 @@ static struct digest_values digests_of(const struct composing *c, const struct v
     return digests;
 }
 
-static bool may_supply(const struct composing *c, const struct document_source *s,
-                       const struct version_of *entry)
+static struct policy_verdict_of verdict_of(const struct composing *c, const struct document_source *s,
+                                           const struct version_of *version)
 {
     const struct document_request *q = c->q;
-
-    if (!q->owners)
-        return true;
-    const struct digest_values digests = digests_of(c, entry);
-    const struct claimed_entry claimed = { .version = entry->name,
-                                           .path = npm_tarball_path(q->arena, q->package, entry->name),
-                                           .digests = &digests };
-    return entry_claim(q->owners, s, &claimed);
-}
-
-static struct policy_verdict_of verdict_of(const struct composing *c, const struct policy_view *policy,
-                                           const struct version_of *entry)
-{
     struct digest_values digests = { 0 };
+    struct index_entry entry = { .version = version->name, .digests = &digests };
 
-    if (policy_knows_files(policy, entry->name))
-        digests = digests_of(c, entry);
-    return policy_judge(policy, entry->name, released_ms(entry->text->times, entry->name), &digests);
+    if (s->policy)
+        entry.released_ms = released_ms(version->text->times, version->name);
+    /* Reading the manifest is the costly part, and only a comparison with another file needs it. */
+    if (q->owners || (s->policy && policy_knows_files(s->policy, version->name))) {
+        digests = digests_of(c, version);
+        entry.path = npm_tarball_path(q->arena, q->package, version->name);
+    }
+    return index_admit(&(struct admission){ .owners = q->owners }, s, &entry);
 }
 
 static bool allowed(struct composing *c, const struct document_source *s, const struct version_of *entry)
 {
     const char *version = entry->name;
+    const struct policy_verdict_of v = verdict_of(c, s, entry);
 
-    if (!s->policy)
-        return true;
-    struct policy_verdict_of v = verdict_of(c, s->policy, entry);
-    if (v.allowed)
-        return true;
+    if (v.allowed || !v.reason)
+        return v.allowed;
     c->blocked++;
     c->reason = v.reason;
     if (v.is_in_cooldown && strcmp(v.reason, "TOO_YOUNG") == 0) {
@@ -288,7 +279,7 @@ static void versions_join(struct composing *c, const struct document_source *s, 
         if (budget_spent())
             return;
         const struct version_of entry = { version, text, (size_t)json_integer_value(offset), !s->proxied };
-        if (json_object_get(c->versions, version) || !may_supply(c, s, &entry) || !allowed(c, s, &entry))
+        if (json_object_get(c->versions, version) || !allowed(c, s, &entry))
             continue;
         version_add(c, entry);
         json_t *time = json_object_get(text->times, version);

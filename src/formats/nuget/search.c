@@ -11,6 +11,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/admit.h"
 #include "pantera/registry/denied.h"
 #include "src/formats/nuget/nuget.h"
 
@@ -77,6 +78,7 @@ static bool result_filter(struct search_merge *j, const struct document_source *
                           json_t *result)
 {
     struct arena *a = j->request->arena;
+    const struct admission to = { .name_rules = j->rules, .hosted = j->hosted };
     const char *base = arena_printf(a, "%s/registrations/%s", j->request->base, id);
     const char *shown = nuget_text(result, "version"), *newest = NULL;
     json_t *listed = json_object_get(result, "versions"), *kept = json_in(a, json_array()), *item;
@@ -88,7 +90,7 @@ static bool result_filter(struct search_merge *j, const struct document_source *
         const char *version = nuget_text(item, "version");
         const char *key =
             !budget_spent() && nuget_query_allows(&j->query, version) ? nuget_version_key(a, version) : NULL;
-        if (!key || !package_allowed(s, &(struct listed_version){ .package = id, .version = key }))
+        if (!key || !index_admit(&to, s, &(struct index_entry){ .package = id, .version = key }).allowed)
             continue;
         json_object_set_new(item, "@id", json_sprintf("%s/%s.json", base, key));
         json_array_append(kept, item);
@@ -136,7 +138,6 @@ static enum err upstream_add(struct search_merge *j, const struct document_sourc
     json_array_foreach (list, i, result) {
         const char *id = text_lower(a, nuget_text(result, "id"));
         if (budget_spent() || !nuget_id_valid(id) || json_object_get(j->seen, id) ||
-            !name_rules_allow(j->rules, s, id, json_object_get(j->hosted, id) != NULL) ||
             !result_filter(j, s, id, result))
             continue;
         json_object_set_new(j->seen, id, json_true());

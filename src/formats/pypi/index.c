@@ -7,11 +7,10 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/undated.h"
+#include "pantera/registry/admit.h"
 #include "pantera/registry/cluster_version.h"
 #include "pantera/registry/document.h"
-#include "pantera/registry/entry_owners.h"
 #include "pantera/registry/stage.h"
-#include "pantera/registry/undated.h"
 #include "src/formats/common/validate.h"
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/page.h"
@@ -64,13 +63,14 @@ static bool is_shown(const void *member, const struct page_entry *entry)
     const struct document_request *q = ((const struct member *)member)->request;
     const struct document_source *s = ((const struct member *)member)->source;
     struct digest_values digests;
-    struct claimed_entry claimed = { .version = entry->version, .unit = entry->name, .digests = &digests };
+    const struct index_entry file = { .version = entry->version,
+                                      .unit = entry->name,
+                                      .path = path_of(q, entry),
+                                      .digests = &digests,
+                                      .released_ms = entry->released_ms };
 
     digests_of(entry->hashes, &digests);
-    claimed.path = path_of(q, entry);
-    return entry_claim(q->owners, s, &claimed) &&
-           (!s->policy ||
-            policy_judge_entry(s, entry->version, entry->released_ms, &digests, claimed.path).allowed);
+    return index_admit(&(struct admission){ .owners = q->owners }, s, &file).allowed;
 }
 
 /* The date that the cooldown has looked up for this very file. The version's other files can be younger. */

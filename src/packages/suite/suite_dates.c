@@ -7,22 +7,12 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/registry/admit.h"
 #include "pantera/registry/recall.h"
 #include "src/packages/suite/suite_blocks.h"
 
 /* Dating more versions than this takes longer than a client waits. */
 enum { LARGE_SUITE = 8192 };
-
-static const char *question_of(struct arena *a, const struct suite_entry *e)
-{
-    return arena_printf(a, "%s %s", e->package, e->version);
-}
-
-const struct document_date *suite_entry_date(const struct document_source *s, const struct suite_entry *e,
-                                             struct arena *a)
-{
-    return s->date_count ? document_date_find(s, question_of(a, e)) : NULL;
-}
 
 /* Both map "PACKAGE VERSION" to the path of one of its files. */
 struct candidates {
@@ -33,10 +23,11 @@ static void candidate_add(const struct candidates *c, const struct document_sour
                           const struct suite_entry *e, struct arena *scratch)
 {
     json_t *set = recall_has_package(s->recall, e->package) ? c->in_use : c->others;
-    const struct listed_version listed = { .package = e->package, .version = e->version };
+    const struct index_entry entry = { .package = e->package, .version = e->version };
 
-    if (json_object_size(set) < CATALOG_DATES && package_allowed(s, &listed))
-        json_object_set_new_nocheck(set, question_of(scratch, e), json_string_nocheck(e->downloads->path));
+    if (json_object_size(set) < CATALOG_DATES && index_admit(&ADMISSION_BY_POLICY, s, &entry).allowed)
+        json_object_set_new_nocheck(set, arena_printf(scratch, "%s %s", e->package, e->version),
+                                    json_string_nocheck(e->downloads->path));
 }
 
 /* Errors are ignored here, because suite_joint_compose reports a member that cannot be read. */

@@ -16,8 +16,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/gzip.h"
-#include "pantera/registry/denied.h"
-#include "pantera/registry/entry_owners.h"
+#include "pantera/registry/admit.h"
 #include "pantera/registry/recall.h"
 #include "src/packages/suite/suite_blocks.h"
 #include "src/packages/suite/suite_build.h"
@@ -124,41 +123,27 @@ static void block_add(struct index_file *f, const struct suite_block *block)
     packed_add(f, block->packed, block->packed_size);
 }
 
-/* An update of a stored package waits until its date is known, and the stored version stays listed. */
-static bool awaits_date(const struct document_source *s, const struct suite_entry *e,
-                        const struct document_date *date)
-{
-    if (!date || date->released_ms >= 0 || !recall_has_package(s->recall, e->package))
-        return false;
-    recall_note(s->recall, e->package, e->version, (struct policy_verdict_of){ .is_in_cooldown = true });
-    return true;
-}
-
 static bool is_taken(struct index_file *f, const struct document_source *s, const struct suite_entry *e,
                      struct arena *a)
 {
     struct join *j = f->join;
     const char *key = arena_printf(a, "%s %s", s->repo, e->key);
-    const struct document_date *date = suite_entry_date(s, e, a);
-
-    if (!name_rules_allow(j->rules, s, e->package, json_object_get(j->hosted, e->package) != NULL))
-        return false;
-    if (json_object_get(j->seen, e->key)) {
-        recall_note_available(s->recall, e->package, e->version);
-        return false;
-    }
     struct digest_values digests = digests_of_sha256(s->policy || j->q->owners ? e->downloads->digest : "");
-    const struct claimed_entry claimed = { e->package, e->version, arena_printf(a, "%s %s", f->name, e->key),
-                                           e->downloads->path, &digests };
-    const struct listed_version listed = { e->package, e->version, date ? date->released_ms : e->released_ms,
-                                           &digests, .dates_download = !date };
-    bool may_supply = entry_claim(j->q->owners, s, &claimed);
-    if (!awaits_date(s, e, date) && package_allowed(s, &listed) && may_supply &&
-        !json_object_get(j->blocked, key)) {
+    const struct index_entry entry = { .package = e->package,
+                                       .version = e->version,
+                                       .unit = arena_printf(a, "%s %s", f->name, e->key),
+                                       .path = e->downloads->path,
+                                       .digests = &digests,
+                                       .released_ms = e->released_ms,
+                                       .is_listed = json_object_get(j->seen, e->key) != NULL };
+    const struct admission to = { j->q->owners, j->rules, j->hosted };
+
+    if (index_admit(&to, s, &entry).allowed && !json_object_get(j->blocked, key)) {
         json_object_set_new_nocheck(j->seen, e->key, json_true());
         return true;
     }
-    json_object_set_new_nocheck(j->blocked, key, json_true());
+    if (!entry.is_listed)
+        json_object_set_new_nocheck(j->blocked, key, json_true());
     return false;
 }
 
@@ -166,14 +151,19 @@ static bool is_taken(struct index_file *f, const struct document_source *s, cons
 static void take_recalled(struct index_file *f, const struct document_source *s)
 {
     const struct document_request *q = f->join->q;
+    const struct admission to = { q->owners, f->join->rules, f->join->hosted };
 
     for (const struct served_entry *entry; (entry = recall_next(s->recall));) {
         const char *text = strchrnul(entry->text, '\n');
         const char *key = arena_strndup(q->arena, entry->text, (size_t)(text - entry->text));
-        const struct claimed_entry claimed = { entry->package, entry->version,
-                                               arena_printf(q->arena, "%s %s", f->name, key), entry->path,
-                                               &entry->digests };
-        if (!*text || json_object_get(f->join->seen, key) || !entry_claim(q->owners, s, &claimed))
+        const struct index_entry recalled = { .package = entry->package,
+                                              .version = entry->version,
+                                              .unit = arena_printf(q->arena, "%s %s", f->name, key),
+                                              .path = entry->path,
+                                              .digests = &entry->digests,
+                                              .check = CHECK_NO_POLICY,
+                                              .is_listed = json_object_get(f->join->seen, key) != NULL };
+        if (!*text || !index_admit(&to, s, &recalled).allowed)
             continue;
         json_object_set_new_nocheck(f->join->seen, key, json_true());
         text_add(f, text + 1, strlen(text + 1));

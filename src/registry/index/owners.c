@@ -176,7 +176,7 @@ void owners_begin(const struct document_request *q, struct strbuf *held)
     }
 }
 
-static bool claim_against_listed(struct entry_owners *o, unsigned position, const struct claimed_entry *entry)
+static bool claim_against_listed(struct entry_owners *o, unsigned position, const struct index_entry *entry)
 {
     const char *unit = entry->unit ? entry->unit : entry->version;
     const json_t *at = json_object_get(o->listed_at, unit);
@@ -191,7 +191,7 @@ static bool claim_against_listed(struct entry_owners *o, unsigned position, cons
     return version_claim(&o->listed[o->listed_count++], position, entry->digests);
 }
 
-static struct copy *copy_of_entry(const struct entry_owners *o, const struct claimed_entry *entry)
+static struct copy *copy_of_entry(const struct entry_owners *o, const struct index_entry *entry)
 {
     struct copy *copy = entry->path ? copy_find(o, o->copy_at, entry->path) : NULL;
     bool is_whole_version = entry->is_whole_version || (!entry->unit && !entry->path);
@@ -219,7 +219,7 @@ static bool claim_against_copy(struct copy *copy, const struct document_source *
     return !differs;
 }
 
-static bool may_list(struct entry_owners *o, const struct document_source *source, struct claimed_entry entry)
+static bool may_list(struct entry_owners *o, const struct document_source *source, struct index_entry entry)
 {
     struct copy *copy = copy_of_entry(o, &entry);
 
@@ -231,8 +231,8 @@ static bool may_list(struct entry_owners *o, const struct document_source *sourc
     return claim_against_listed(o, source->position, &entry);
 }
 
-bool entry_claim(struct entry_owners *owners, const struct document_source *source,
-                 const struct claimed_entry *entry)
+bool owners_claim(struct entry_owners *owners, const struct document_source *source,
+                  const struct index_entry *entry)
 {
     unsigned position = source->position;
 

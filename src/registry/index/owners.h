@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The registry's side of pantera/registry/entry_owners.h. */
+/* Applies version_owner.h to the entries of the indexes that a group merges. */
 #ifndef REGISTRY_OWNERS_H
 #define REGISTRY_OWNERS_H
 
-#include "pantera/registry/entry_owners.h"
+#include "pantera/registry/admit.h"
 #include "src/registry/index/served.h"
 
 /* --- in the server --- */
@@ -32,6 +32,9 @@ void owners_begin(const struct document_request *q, struct strbuf *held);
 /* After owners_begin: notes which entries their recorded owners still list, because the merge reads earlier
  * members first. */
 void owners_survey(const struct document_request *q, const struct document_source *sources, unsigned count);
+/* False: another member owns the entry, so the result must not list it. `owners` may be NULL. */
+bool owners_claim(struct entry_owners *owners, const struct document_source *source,
+                  const struct index_entry *entry);
 void owners_parcel(struct parcel *p, struct entry_owners **owners);
 void owners_results_parcel(struct parcel *p, struct entry_owners *owners);
 

@@ -138,11 +138,6 @@ void recall_note(struct recall *r, const char *package, const char *version, str
         successor_offer(r, r->selected[i - 1], version, !verdict.allowed);
 }
 
-void recall_note_available(struct recall *r, const char *package, const char *version)
-{
-    recall_note(r, package, version, (struct policy_verdict_of){ .allowed = true });
-}
-
 static enum served_fate fate_of(const struct served_state *state)
 {
     if (state->successor && state->successor_is_held)
