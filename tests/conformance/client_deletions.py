@@ -6,19 +6,6 @@ import pytest
 
 from drivers import FORMATS
 
-FILE = "/{repo}/{file}"
-# The formats that are not listed here delete by the path of a file.
-PATHS = {
-    "conan": ["/{repo}/v2/conans/{package}"],
-    "conda": ["/{repo}/noarch/{package}-1.0.0-0.tar.bz2"],
-    "docker": ["/v2/{repo}/{package}/manifests/1.0.0"],
-    "helm": ["/{repo}/api/charts/{package}/1.0.0", "/{repo}/api/charts/{package}"],
-    "hexpm": [FILE, "/{repo}/api/packages/{package}/releases/1.0.0"],
-    "npm": ["/{repo}/{package}/-rev/{revision}"],
-    "php": [FILE, "/{repo}/{package}/1.0.0"],
-    "pypi": [FILE, "/{repo}/{package}"],
-}
-
 
 def path_from(kind, template, client, repo):
     package = kind.packages[0]
@@ -30,4 +17,4 @@ def path_from(kind, template, client, repo):
 def client_deletions():
     """Parameters of a test: a format, and a function from a client and a repository to the path."""
     return [pytest.param(kind, functools.partial(path_from, kind, template), id=f"{kind}-{number}")
-            for kind in FORMATS for number, template in enumerate(PATHS.get(kind.name, [FILE]))]
+            for kind in FORMATS for number, template in enumerate(kind.examples.deletions)]

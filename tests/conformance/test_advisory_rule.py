@@ -13,19 +13,7 @@ from pantera import PASSWORD, wait_until
 
 DEFAULT_CONDITION = "one node"
 KINDS = {kind.name: kind for kind in FORMATS}
-ECOSYSTEMS = {
-    "cargo": ("crates", "{}"),
-    "gem": ("RubyGems", "{}"),
-    "go": ("Go", "example.com/{}"),
-    "gradle": ("Maven", "org.example:{}"),
-    "hexpm": ("Hex", "{}"),
-    "maven": ("Maven", "org.example:{}"),
-    "npm": ("npm", "{}"),
-    "nuget": ("NuGet", "{}"),
-    "php": ("Packagist", "acme/{}"),
-    "pypi": ("PyPI", "{}"),
-    "conan": ("ConanCenter", "{}"),
-}
+ECOSYSTEMS = {kind.name: kind.examples.advisory for kind in FORMATS if kind.examples.advisory}
 VERSIONS = ("1.2.0", "1.3.0", "1.4.0")
 HIGH = [{"type": "CVSS_V3", "score": "CVSS:3.1/AV:N/AC:L/PR:N/UI:N/S:U/C:H/I:N/A:N"}]
 FIXED = [{"introduced": "0"}, {"fixed": "1.4.0"}]

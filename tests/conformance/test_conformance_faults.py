@@ -13,7 +13,7 @@ import zipfile
 import pytest
 
 from conditions import RepeatedGets
-from drivers import FORMATS, gem, hex_package, small_deb, small_rpm
+from drivers import FORMATS
 from pantera import import_file
 from relays import WEB_PAGE, Answer, Relay, days_ago
 
@@ -337,13 +337,6 @@ def with_member(archive, name, data=b""):
 
 
 NOISE = random.Random(1).randbytes(250_000)
-# The formats that have the publisher's files in an inner archive.
-LARGE_PACKAGES = {
-    "gem": lambda name, version: gem(name, version, **{"data.tar.gz": NOISE.hex()}),
-    "deb": lambda name, version: small_deb(name, version, NOISE.hex()),
-    "hexpm": lambda name, version: hex_package(name, version, NOISE.hex()),
-    "rpm": lambda name, version: small_rpm(name, version, payload=NOISE),
-}
 
 
 @pytest.mark.costly
@@ -353,7 +346,7 @@ def test_a_large_upload_that_is_cut_off_is_refused(scene, kind):
     if kind.reads_names:
         whole = with_member(kind.archive(scene.admin, scene.package, "1.1.0"), "noise.bin", NOISE)
     else:
-        whole = LARGE_PACKAGES[kind.name](scene.package, "1.1.0")
+        whole = kind.examples.with_payload(scene.package, "1.1.0", NOISE)
     size = len(whole.rstrip(b"\0"))  # a tar ends with padding
     for cut in (size // 2, size // 1024 * 512, size * 9 // 10, size - 4):
         refused = kind.publish_file(scene.admin, scene.hosted, scene.package, "1.1.0", whole[:cut])

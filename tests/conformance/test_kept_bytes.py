@@ -141,23 +141,7 @@ def test_the_original_is_restorable_after_a_rebuild(place, kind):
     releases.publish("first")  # the index has the original's digest
 
 
-SPELLINGS = [
-    ("cargo", "a_lib", "1.0.0", "A-Lib", "1.0.0"),
-    ("cargo", "lib", "1.0.0+a", "lib", "1.0.0+b"),
-    ("conda", "lib", "1.0", "lib", "1.0.0"),
-    ("deb", "lib", "1.1", "lib", "0:1.01"),
-    ("gem", "lib", "1.0", "lib", "1.0.0"),
-    ("helm", "lib", "1.0.0", "lib", "v1.0.0"),
-    ("helm", "lib", "1.0.0", "lib", "1.0.0+7"),
-    ("hexpm", "lib", "1.0.0", "lib", "1.0.0+7"),
-    ("npm", "lib", "1.0.0", "lib", "1.0.0+7"),
-    ("nuget", "Acme.Lib", "1.0.0-RC", "acme.lib", "1.00.0.0-rc+7"),
-    ("pakx", "team/lib", "1.0.0", "team/lib", "1.0.0+7"),
-    ("php", "acme/lib", "1.0.0", "acme/lib", "v1.0"),
-    ("pypi", "acme-lib", "1.0rc1", "Acme.Lib", "1.0.0rc1"),
-    ("rpm", "lib", "1.1", "lib", "1.01"),
-    ("terraform", "modules/acme/lib/aws", "1.0.0", "modules/Acme/lib/aws", "1.0.0+7"),
-]
+SPELLINGS = [(kind.name, *pair) for kind in FORMATS for pair in kind.examples.same_versions]
 
 
 @pytest.mark.parametrize(("name", "package", "version", "other_package", "other_version"), SPELLINGS)

@@ -15,8 +15,8 @@ DEFAULT_CONDITION = "one node"
 pytestmark = [pytest.mark.upgraded, pytest.mark.parametrize("kind", FORMATS, ids=str)]
 COLUMNS = ("blocks", "cooldown", "advisories", "pull_rule", "promotion_rule")
 # The ecosystems of the OSV schema that resemble one of our formats.
-ECOSYSTEMS = ("AlmaLinux", "Bitnami", "ConanCenter", "crates", "Debian:12", "Go", "Hex", "Maven", "npm",
-              "NuGet", "Packagist", "PyPI", "Red Hat", "RubyGems", "Ubuntu")
+ECOSYSTEMS = ("AlmaLinux", "Alpine:v3.20", "Bitnami", "Debian:12", "Red Hat", "Ubuntu",
+              *sorted({kind.examples.advisory[0] for kind in FORMATS if kind.examples.advisory}))
 VERSION = "1.0.0"
 
 

@@ -24,10 +24,7 @@ from slow_bucket import SlowBucket
 from upstream import Upstream
 
 every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
-# What it takes to list a package's versions and download one, if that is not just an index and a file.
-UPSTREAM_REQUESTS = {"file": 1, "maven": 3, "gradle": 3, "go": 3, "cargo": 3, "pakx": 3, "nuget": 3, "php": 3,
-                     "conda": 4, "deb": 5, "rpm": 5, "terraform": 5, "huggingface": 5}
-STORED_FIRST = ("deb", "rpm")  # Other nodes need the rows of these indexes to verify a download.
+STORED_FIRST = [kind.name for kind in FORMATS if kind.examples.is_stored_first]
 MAVEN, NPM, MIB = KINDS["maven"], KINDS["npm"], 1 << 20
 JAR = "org/example/lib/1.0/lib-1.0.jar"
 
@@ -149,10 +146,10 @@ def test_a_miss_waits_only_for_the_upstream(site, relay, kind):
     mirror = Mirror(site, relay, kind)
     flights_end(site)
     site.bucket.calls.clear()
-    asked = mirror.update(1) if kind.name in STORED_FIRST else []
+    asked = mirror.update(1) if kind.examples.is_stored_first else []
     with site.bucket.held_back():
         asked += mirror.build(1)
-        assert len(asked) == UPSTREAM_REQUESTS.get(kind.name, 2), asked
+        assert len(asked) == kind.examples.upstream_requests, asked
         assert mirror.build(1) == []
     flights_end(site)
     assert len(keys_of(site.bucket.calls, "PUT")) == sum(not path.endswith(".sha1") for path in asked)

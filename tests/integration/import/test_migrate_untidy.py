@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """`pantera migrate` from mocks with the layouts and the leftovers of servers that were used for years."""
 
-import gzip
-import hashlib
 import json
 import re
 
@@ -43,63 +41,12 @@ def artifactory():
     mock.close()
 
 
-JAR, MODULE = "org/example/lib/1.0.0/lib-1.0.0.jar", "example.com/lib/@v/v1.0.0.zip"
+JAR = "org/example/lib/1.0.0/lib-1.0.0.jar"
 SNAPSHOT = JAR.replace("1.0.0", "1-SNAPSHOT")
-CONDA, RPM = "noarch/lib-1.0.0-0.tar.bz2", "Packages/lib-1.0.0-1.noarch.rpm"
-# For each format: the old server's name for it, the path of a package there, and files that it generates.
 LAYOUTS = {
-    "nexus": {
-        "file": ("raw", "lib/lib-1.0.0.bin"),
-        "maven": ("maven2", JAR, JAR + ".sha1", ".index/nexus-maven-repository-index.gz"),
-        "npm": ("npm", "lib/-/lib-1.0.0.tgz"),
-        "pypi": ("pypi", "packages/lib/1.0.0/lib-1.0.0.tar.gz", "simple/"),
-        "go": ("go", MODULE),
-        "helm": ("helm", "lib-1.0.0.tgz"),
-        "cargo": ("cargo", "crates/lib/1.0.0/download", "config.json", "3/l/lib"),
-        "nuget": ("nuget", "lib/1.0.0"),
-        "php": ("composer", "acme/lib/1.0.0/acme-lib-1.0.0.zip", "packages.json"),
-        "gem": ("rubygems", "gems/lib-1.0.0.gem", "specs.4.8.gz", "quick/Marshal.4.8/lib-1.0.0.gemspec.rz"),
-        "deb": ("apt", "pool/l/lib/lib_1.0.0_all.deb", "dists/stable/InRelease"),
-        "rpm": ("yum", RPM, "repodata/0-other.xml.gz"),
-        "conda": ("conda", CONDA, "channeldata.json"),
-    },
-    "artifactory": {
-        "file": ("Generic", "lib/lib-1.0.0.bin", ".jfrog/state"),
-        "maven": ("Maven", JAR),
-        "gradle": ("Gradle", JAR),
-        "npm": ("Npm", "lib/-/lib-1.0.0.tgz", ".npm/lib/package.json"),
-        "pypi": ("Pypi", "lib/1.0.0/lib-1.0.0.tar.gz", ".pypi/simple.html"),
-        "go": ("Go", MODULE),
-        "helm": ("Helm", "team/lib-1.0.0.tgz"),
-        "cargo": ("Cargo", "crates/lib/lib-1.0.0.crate", ".cargo/lib/lib-1.0.0.json", "index/3/l/lib"),
-        "nuget": ("NuGet", "lib.1.0.0.nupkg", ".nuGetV3/feed.json"),
-        "php": ("Composer", "acme/lib-1.0.0.zip", ".composer/packages.json"),
-        "gem": ("Gems", "gems/lib-1.0.0.gem", "latest_specs.4.8.gz"),
-        "deb": ("Debian", "pool/lib_1.0.0_all.deb"),
-        "rpm": ("YUM", RPM),
-        "conda": ("Conda", CONDA, "noarch/repodata.json.bz2"),
-        "hexpm": ("Hex", "tarballs/lib-1.0.0.tar", "names", "packages/lib"),
-    },
+    "nexus": {kind.name: kind.examples.nexus for kind in FORMATS if kind.examples.nexus},
+    "artifactory": {kind.name: kind.examples.artifactory for kind in FORMATS if kind.examples.artifactory},
 }
-PRIMARY = '<package type="rpm"><name>lib</name><arch>noarch</arch><version ver="1.0.0" rel="1"/></package>'
-
-
-def indexes_of(data):
-    """By format, what the old server's clients read about version 1.0.0 with these bytes."""
-    metadata = b"<release>1.0.0</release><versions><version>1.0.0</version></versions>"
-    document = {"name": "lib", "dist-tags": {"latest": "1.0.0"}, "versions": {"1.0.0": {}}}
-    return {
-        "maven": {"org/example/lib/maven-metadata.xml": metadata},
-        "npm": {"lib": json.dumps(document).encode()},
-        "pypi": {"simple/lib/": b'<a href="x">lib-1.0.0.tar.gz</a>'},
-        "go": {"example.com/lib/@v/list": b"v1.0.0\n"},
-        "helm": {"index.yaml": b"digest: " + hashlib.sha256(data).hexdigest().encode()},
-        "rpm": {
-            "repodata/repomd.xml": b'<data type="primary"><location href="repodata/0-primary.xml.gz"/>',
-            "repodata/0-primary.xml.gz": gzip.compress(PRIMARY.encode()),
-        },
-        "conda": {"noarch/repodata.json": b'{"packages": {"lib-1.0.0-0.tar.bz2": {}}}'},
-    }
 
 
 @pytest.mark.parametrize(
@@ -110,7 +57,7 @@ def test_each_format_arrives(request, node, pantera, server, driver):
     admin.folder, package = pantera.folder, driver.packages[0]
     foreign, path, *generated = LAYOUTS[server][driver.name]
     data = driver.archive(admin, package, "1.0.0")
-    indexes = indexes_of(data).get(driver.name, {})
+    indexes = driver.examples.old_indexes(data)
     upstream = f"http://127.0.0.1:{node.port}/{repo}"
     if server == "nexus":
         old.repository(repo, "hosted", foreign, apt={"distribution": "stable"} if foreign == "apt" else None)

@@ -5,6 +5,7 @@ The module NAME.py defines EXAMPLES, which tests get from the format's driver as
 
 import io
 import tarfile
+from collections.abc import Callable
 from dataclasses import dataclass
 
 from format_examples.cost import Inputs
@@ -61,3 +62,13 @@ class Examples:
     url_excess: str = ""  # what people wrongly append to the address of an upstream
     url_omission: str = ""  # the end of that address, which they forget
     artifactory_api: str = ""  # WORD, if Artifactory serves the format below api/WORD/
+    advisory: tuple = ()  # the ecosystem in OSV, and the name of a package there with {} for a word
+    same_versions: tuple = ()  # each is (package, version, package, version): two spellings of one version
+    deletions: tuple = ("/{repo}/{file}",)  # paths whose DELETE removes version 1.0.0 of {package}
+    upstream_requests: int = 2  # that a proxy needs to list a package's versions and download one
+    is_stored_first: bool = False  # other nodes need the rows of its indexes to verify a download
+    with_payload: Callable | None = None  # (package, version, bytes): a package, unless `reads_names`
+    # That server's name for the format, the path of version 1.0.0 there, and files that it generates
+    nexus: tuple = ()
+    artifactory: tuple = ()
+    old_indexes: Callable = lambda _: {}  # (that file's bytes): what clients read there, as {path: bytes}

@@ -45,4 +45,9 @@ EXAMPLES = Examples(
     url_omission="/index",
     artifactory_api="cargo",
     unknown=Unknown(beside("cksum")),
+    advisory=("crates", "{}"),
+    same_versions=(("a_lib", "1.0.0", "A-Lib", "1.0.0"), ("lib", "1.0.0+a", "lib", "1.0.0+b")),
+    upstream_requests=3,
+    nexus=("cargo", "crates/lib/1.0.0/download", "config.json", "3/l/lib"),
+    artifactory=("Cargo", "crates/lib/lib-1.0.0.crate", ".cargo/lib/lib-1.0.0.json", "index/3/l/lib"),
 )

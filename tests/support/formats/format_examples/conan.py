@@ -45,4 +45,6 @@ EXAMPLES = Examples(
     listings=("v2/conans/search?q=*",),
     artifactory_api="conan",
     unknown=Unknown(beside("time"), first_beside("revisions")),
+    advisory=("ConanCenter", "{}"),
+    deletions=("/{repo}/v2/conans/{package}",),
 )

@@ -43,4 +43,10 @@ EXAMPLES = Examples(
     url_excess="/noarch",
     artifactory_api="conda",
     unknown=Unknown(beside("build_number"), first_beside("packages"), may_name_versions=True),
+    same_versions=(("lib", "1.0", "lib", "1.0.0"),),
+    deletions=("/{repo}/noarch/{package}-1.0.0-0.tar.bz2",),
+    upstream_requests=4,
+    nexus=("conda", "noarch/lib-1.0.0-0.tar.bz2", "channeldata.json"),
+    artifactory=("Conda", "noarch/lib-1.0.0-0.tar.bz2", "noarch/repodata.json.bz2"),
+    old_indexes=lambda _: {"noarch/repodata.json": b'{"packages": {"lib-1.0.0-0.tar.bz2": {}}}'},
 )

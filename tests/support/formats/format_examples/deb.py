@@ -48,4 +48,10 @@ EXAMPLES = Examples(
     team_pattern="Team-*",
     url_excess="/dists/stable/Release",
     unknown=Unknown(line_before("Filename"), line_before("Codename"), may_name_versions=True),
+    same_versions=(("lib", "1.1", "lib", "0:1.01"),),
+    upstream_requests=5,
+    is_stored_first=True,
+    with_payload=lambda name, version, data: small_deb(name, version, data.hex()),
+    nexus=("apt", "pool/l/lib/lib_1.0.0_all.deb", "dists/stable/InRelease"),
+    artifactory=("Debian", "pool/lib_1.0.0_all.deb"),
 )

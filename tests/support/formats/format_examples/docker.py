@@ -34,4 +34,5 @@ EXAMPLES = Examples(
     listings=("/v2/_catalog",),
     url_excess="/v2/",
     unknown=Unknown(first_beside("layers")),
+    deletions=("/v2/{repo}/{package}/manifests/1.0.0",),
 )

@@ -18,4 +18,7 @@ EXAMPLES = Examples(
     team_pattern="top/team/**",
     listings=("top/",),
     unknown=Unknown(),  # It has no index.
+    upstream_requests=1,
+    nexus=("raw", "lib/lib-1.0.0.bin"),
+    artifactory=("Generic", "lib/lib-1.0.0.bin", ".jfrog/state"),
 )

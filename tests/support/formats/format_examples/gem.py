@@ -42,4 +42,9 @@ EXAMPLES = Examples(
     listings=("versions", "names", "specs.4.8.gz", "api/v1/search.json?query=lib"),
     artifactory_api="gems",
     unknown=Unknown(with_requirement),
+    advisory=("RubyGems", "{}"),
+    same_versions=(("lib", "1.0", "lib", "1.0.0"),),
+    with_payload=lambda name, version, data: gem(name, version, **{"data.tar.gz": data.hex()}),
+    nexus=("rubygems", "gems/lib-1.0.0.gem", "specs.4.8.gz", "quick/Marshal.4.8/lib-1.0.0.gemspec.rz"),
+    artifactory=("Gems", "gems/lib-1.0.0.gem", "latest_specs.4.8.gz"),
 )

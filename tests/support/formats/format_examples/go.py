@@ -41,4 +41,9 @@ EXAMPLES = Examples(
     listings=("example.com/",),
     artifactory_api="go",
     unknown=Unknown(beside("Time"), path="example.com/lib/@v/v1.0.0.info"),
+    advisory=("Go", "example.com/{}"),
+    upstream_requests=3,
+    nexus=("go", "example.com/lib/@v/v1.0.0.zip"),
+    artifactory=("Go", "example.com/lib/@v/v1.0.0.zip"),
+    old_indexes=lambda _: {"example.com/lib/@v/list": b"v1.0.0\n"},
 )

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The inputs of the shared tests for the format `helm`."""
 
+import hashlib
+
 from format_examples import HOME, NODE_RANGES, Examples, Sample, Spelling
 from format_examples.cost import MIB, Inputs, each, empty_objects, plain
 from format_examples.unknown import Unknown
@@ -28,4 +30,9 @@ EXAMPLES = Examples(
     url_excess="/index.yaml",
     artifactory_api="helm",
     unknown=Unknown(),  # Helm rejects a YAML index that has an unknown field.
+    same_versions=(("lib", "1.0.0", "lib", "v1.0.0"), ("lib", "1.0.0", "lib", "1.0.0+7")),
+    deletions=("/{repo}/api/charts/{package}/1.0.0", "/{repo}/api/charts/{package}"),
+    nexus=("helm", "lib-1.0.0.tgz"),
+    artifactory=("Helm", "team/lib-1.0.0.tgz"),
+    old_indexes=lambda data: {"index.yaml": b"digest: " + hashlib.sha256(data).hexdigest().encode()},
 )

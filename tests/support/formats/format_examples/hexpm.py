@@ -67,4 +67,9 @@ EXAMPLES = Examples(
     listings=("api/packages?search=lib",),
     artifactory_api="hex",
     unknown=Unknown(with_release_field),
+    advisory=("Hex", "{}"),
+    same_versions=(("lib", "1.0.0", "lib", "1.0.0+7"),),
+    deletions=("/{repo}/{file}", "/{repo}/api/packages/{package}/releases/1.0.0"),
+    with_payload=lambda name, version, data: hex_package(name, version, data.hex()),
+    artifactory=("Hex", "tarballs/lib-1.0.0.tar", "names", "packages/lib"),
 )

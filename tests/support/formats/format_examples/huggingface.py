@@ -43,4 +43,5 @@ EXAMPLES = Examples(
     team_pattern="Team/*",
     artifactory_api="huggingfaceml",
     unknown=Unknown(beside("authors")),
+    upstream_requests=5,
 )

@@ -57,4 +57,17 @@ EXAMPLES = Examples(
     team_pattern="com/team/**",
     listings=("com/",),
     unknown=Unknown(at_top=element_before("</versioning>")),
+    advisory=("Maven", "org.example:{}"),
+    upstream_requests=3,
+    nexus=(
+        "maven2",
+        "org/example/lib/1.0.0/lib-1.0.0.jar",
+        "org/example/lib/1.0.0/lib-1.0.0.jar.sha1",
+        ".index/nexus-maven-repository-index.gz",
+    ),
+    artifactory=("Maven", "org/example/lib/1.0.0/lib-1.0.0.jar"),
+    old_indexes=lambda _: {
+        "org/example/lib/maven-metadata.xml": b"<release>1.0.0</release>"
+        b"<versions><version>1.0.0</version></versions>"
+    },
 )

@@ -28,4 +28,12 @@ EXAMPLES = Examples(
     listings=("-/v1/search?text=lib",),
     artifactory_api="npm",
     unknown=Unknown(beside("dist"), first_beside("versions"), may_name_versions=True),
+    advisory=("npm", "{}"),
+    same_versions=(("lib", "1.0.0", "lib", "1.0.0+7"),),
+    deletions=("/{repo}/{package}/-rev/{revision}",),
+    nexus=("npm", "lib/-/lib-1.0.0.tgz"),
+    artifactory=("Npm", "lib/-/lib-1.0.0.tgz", ".npm/lib/package.json"),
+    old_indexes=lambda _: {
+        "lib": b'{"name": "lib", "dist-tags": {"latest": "1.0.0"}, "versions": {"1.0.0": {}}}'
+    },
 )

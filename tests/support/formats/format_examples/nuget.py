@@ -49,4 +49,9 @@ EXAMPLES = Examples(
     url_excess="/index.json",
     artifactory_api="nuget",
     unknown=Unknown(beside("listed"), first_beside("items")),
+    advisory=("NuGet", "{}"),
+    same_versions=(("Acme.Lib", "1.0.0-RC", "acme.lib", "1.00.0.0-rc+7"),),
+    upstream_requests=3,
+    nexus=("nuget", "lib/1.0.0"),
+    artifactory=("NuGet", "lib.1.0.0.nupkg", ".nuGetV3/feed.json"),
 )

@@ -37,4 +37,6 @@ EXAMPLES = Examples(
     listings=("api/v1/packages?q=lib",),
     url_excess="/api/v1",
     unknown=Unknown(beside("sha256"), first_beside("versions")),
+    same_versions=(("team/lib", "1.0.0", "team/lib", "1.0.0+7"),),
+    upstream_requests=3,
 )

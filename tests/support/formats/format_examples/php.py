@@ -44,4 +44,10 @@ EXAMPLES = Examples(
     url_excess="/packages.json",
     artifactory_api="composer",
     unknown=Unknown(beside("dist"), first_beside("minified")),
+    advisory=("Packagist", "acme/{}"),
+    same_versions=(("acme/lib", "1.0.0", "acme/lib", "v1.0"),),
+    deletions=("/{repo}/{file}", "/{repo}/{package}/1.0.0"),
+    upstream_requests=3,
+    nexus=("composer", "acme/lib/1.0.0/acme-lib-1.0.0.zip", "packages.json"),
+    artifactory=("Composer", "acme/lib-1.0.0.zip", ".composer/packages.json"),
 )

@@ -59,4 +59,10 @@ EXAMPLES = Examples(
     url_omission="/simple",
     artifactory_api="pypi",
     unknown=Unknown(beside("filename"), first_beside("files"), may_name_versions=True),
+    advisory=("PyPI", "{}"),
+    same_versions=(("acme-lib", "1.0rc1", "Acme.Lib", "1.0.0rc1"),),
+    deletions=("/{repo}/{file}", "/{repo}/{package}"),
+    nexus=("pypi", "packages/lib/1.0.0/lib-1.0.0.tar.gz", "simple/"),
+    artifactory=("Pypi", "lib/1.0.0/lib-1.0.0.tar.gz", ".pypi/simple.html"),
+    old_indexes=lambda _: {"simple/lib/": b'<a href="x">lib-1.0.0.tar.gz</a>'},
 )

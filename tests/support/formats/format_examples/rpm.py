@@ -49,4 +49,16 @@ EXAMPLES = Examples(
     foreign_names="curl-7.76.1-26.el9.x86_64.rpm curl-7.76.1-26.el9 curl.x86_64 curl/7.76.1",
     url_excess="/repodata/repomd.xml",
     unknown=Unknown(element_before("<location")),
+    same_versions=(("lib", "1.1", "lib", "1.01"),),
+    upstream_requests=5,
+    is_stored_first=True,
+    with_payload=lambda name, version, data: small_rpm(name, version, payload=data),
+    nexus=("yum", "Packages/lib-1.0.0-1.noarch.rpm", "repodata/0-other.xml.gz"),
+    artifactory=("YUM", "Packages/lib-1.0.0-1.noarch.rpm"),
+    old_indexes=lambda _: {
+        "repodata/repomd.xml": b'<data type="primary"><location href="repodata/0-primary.xml.gz"/>',
+        "repodata/0-primary.xml.gz": gzip.compress(
+            b'<package type="rpm"><name>lib</name><arch>noarch</arch><version ver="1.0.0" rel="1"/></package>'
+        ),
+    },
 )

@@ -54,4 +54,6 @@ EXAMPLES = Examples(
     url_excess="/.well-known/terraform.json",
     artifactory_api="terraform",
     unknown=Unknown(beside("platforms"), first_beside("versions")),
+    same_versions=(("modules/acme/lib/aws", "1.0.0", "modules/Acme/lib/aws", "1.0.0+7"),),
+    upstream_requests=5,
 )
