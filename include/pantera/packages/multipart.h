@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Parses multipart/form-data (RFC 7578) as a stream. Buffers only the
- * headers of the current part. No I/O: bytes in, callbacks out. */
+/* Parses multipart/form-data (RFC 7578) as a stream, and decodes parts in base64. Buffers only the
+ * headers of the current part, or a piece of its base64. No I/O: bytes in, callbacks out. */
 #ifndef PACKAGES_MULTIPART_H
 #define PACKAGES_MULTIPART_H
 
@@ -41,7 +41,8 @@ struct multipart {
     size_t length, matched;                 /* `matched`: delimiter bytes seen so far */
     enum multipart_state state;
     unsigned parts;
-    struct buf head; /* headers of a part, or the rest of a delimiter's line */
+    struct buf head; /* headers of a part, the rest of a delimiter's line, or undecoded base64 */
+    bool is_base64;  /* the current part */
     struct multipart_part part;
 };
 

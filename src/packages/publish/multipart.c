@@ -4,8 +4,13 @@
  * another match. */
 #include "pantera/packages/multipart.h"
 
+#include <ctype.h>
 #include <string.h>
 #include <strings.h>
+
+#include "pantera/base/text.h"
+
+enum { BASE64_PIECE = 4096 }; /* characters that are decoded at a time; a multiple of four */
 
 /* RFC 2046 §5.1.1: bcharsnospace. The RFC also allows blanks, but no client uses them. */
 static bool boundary_byte(char c)
@@ -103,6 +108,14 @@ static enum err disposition(struct multipart *m, const char *value, struct why *
     return OK;
 }
 
+/* RFC 7578 §4.7 deprecates this header, but clients that build their forms with a mail library send it. */
+static bool announces_base64(const char *line)
+{
+    static const char name[] = "content-transfer-encoding:";
+
+    return strncasecmp(line, name, sizeof name - 1) == 0 && strcasestr(line, "base64");
+}
+
 /* `head` is complete: lines that end in CRLF, the last one empty. */
 static enum err head_read(struct multipart *m, struct why *why)
 {
@@ -112,10 +125,12 @@ static enum err head_read(struct multipart *m, struct why *why)
     enum err e;
 
     memset(&m->part, 0, sizeof m->part);
+    m->is_base64 = false;
     if (memchr(line, 0, m->head.length))
         return fail(why, ERR_BAD_REQUEST, "a form part's headers contain a NUL byte");
     for (; (end = strstr(line, "\r\n")) && end != line; line = end + 2) {
         *end = 0;
+        m->is_base64 = m->is_base64 || announces_base64(line);
         if (strncasecmp(line, name, sizeof name - 1) != 0)
             continue;
         if (found)
@@ -129,6 +144,7 @@ static enum err head_read(struct multipart *m, struct why *why)
         return fail(why, ERR_BAD_REQUEST, "a form part has no name");
     if (++m->parts > MULTIPART_PARTS)
         return fail(why, ERR_TOO_BIG, "the form has more than %d parts", MULTIPART_PARTS);
+    buf_clear(&m->head);
     return m->calls->begin(&m->part, m->arg, why);
 }
 
@@ -173,17 +189,64 @@ static enum err tail_byte(struct multipart *m, char c, struct why *why)
 
 /* --- a part's body --- */
 
+/* Only the last piece of a part can have padding. */
+static enum err base64_flush(struct multipart *m, bool is_last, struct why *why)
+{
+    struct arena a;
+    size_t size = 0;
+    enum err e;
+
+    if (m->head.length == 0)
+        return OK;
+    arena_init(&a);
+    const void *bytes = base64_decode(&a, m->head.data, m->head.length, &size);
+    if (bytes && (is_last || m->head.data[m->head.length - 1] != '='))
+        e = m->calls->data(bytes, size, m->arg, why);
+    else
+        e = fail(why, ERR_BAD_REQUEST, "a form part is not valid base64");
+    arena_release(&a);
+    buf_clear(&m->head);
+    return e;
+}
+
+static enum err base64_feed(struct multipart *m, const char *text, size_t size, struct why *why)
+{
+    for (size_t at = 0; at < size;) {
+        size_t run = 0;
+        if (isspace((unsigned char)text[at])) {
+            at++;
+            continue;
+        }
+        enum err e = m->head.length == BASE64_PIECE ? base64_flush(m, false, why) : OK;
+        if (e != OK)
+            return e;
+        while (at + run < size && m->head.length + run < BASE64_PIECE &&
+               !isspace((unsigned char)text[at + run]))
+            run++;
+        e = buf_add(&m->head, text + at, run);
+        if (e != OK)
+            return e;
+        at += run;
+    }
+    return OK;
+}
+
 static enum err emit(struct multipart *m, const void *data, size_t size, struct why *why)
 {
     if (m->state == MULTIPART_PREAMBLE || size == 0)
         return OK;
+    if (m->is_base64)
+        return base64_feed(m, data, size, why);
     return m->calls->data(data, size, m->arg, why);
 }
 
 static enum err delimiter_met(struct multipart *m, struct why *why)
 {
     bool body = m->state == MULTIPART_BODY;
+    enum err e = body && m->is_base64 ? base64_flush(m, true, why) : OK;
 
+    if (e != OK)
+        return e;
     m->matched = 0;
     m->state = MULTIPART_TAIL;
     buf_clear(&m->head);

@@ -118,12 +118,48 @@ static void heads_and_parts_have_limits(void **state)
     buf_free(&seen);
 }
 
+#define BASE64_HEAD                                                                                          \
+    "--x\r\nContent-Disposition: form-data; name=a\r\nContent-Transfer-Encoding: Base64\r\n\r\n"
+#define FORM "multipart/form-data; boundary=x"
+
+static void base64_is_decoded_however_it_is_cut(void **state)
+{
+    static const char body[] =
+        BASE64_HEAD "b25lI\r\nHR3bw=\n=\r\n\r\n"
+                    "--x\r\nContent-Disposition: form-data; name=b\r\n\r\nb25l\r\n--x--";
+
+    for (size_t piece = 1; piece < sizeof body; piece++) {
+        assert_int_equal(parse(FORM, body, sizeof body - 1, piece), OK);
+        assert_string_equal(seen.data, "<a>one two|<b>b25l|");
+        buf_free(&seen);
+    }
+}
+
+static void invalid_base64_is_refused(void **state)
+{
+    static const char *const endings[] = { "b25l*", "b25lI", "bw==b25l" };
+    static char body[8192];
+
+    /* The longer text puts the padding at the end of a piece. */
+    for (size_t before = 0; before <= 4092; before += 4092)
+        for (size_t i = 0; i < sizeof endings / sizeof *endings; i++) {
+            size_t n = (size_t)sprintf(body, BASE64_HEAD);
+            memset(body + n, 'A', before);
+            n += before;
+            n += (size_t)sprintf(body + n, "%s\r\n--x--", endings[i]);
+            assert_int_equal(parse(FORM, body, n, 1000), ERR_BAD_REQUEST);
+            buf_free(&seen);
+        }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(body_is_read_however_it_is_cut),
         cmocka_unit_test(bad_bodies_are_refused),
         cmocka_unit_test(heads_and_parts_have_limits),
+        cmocka_unit_test(base64_is_decoded_however_it_is_cut),
+        cmocka_unit_test(invalid_base64_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
