@@ -195,7 +195,8 @@ static unsigned numbers_kept(const struct operand *o, enum sign_meaning meaning)
         return o->count > 1 ? 2 : 1;
     if (meaning == SIGN_PESSIMISTIC)
         return o->count > 1 ? o->count - 1 : 1;
-    while (kept < o->count && kept < 3 && !o->numbers[kept - 1])
+    unsigned most = meaning == SIGN_COMPATIBLE ? 2 : 3;
+    while (kept < o->count && kept < most && !o->numbers[kept - 1])
         kept++;
     return kept;
 }
@@ -213,6 +214,7 @@ static struct interval interval_of(struct reader *r, enum sign_meaning meaning, 
     case SIGN_MORE: return (struct interval){ .low = opposite(end_up_to(r, o)) };
     case SIGN_AT_LEAST: return (struct interval){ .low = end_from(r, o) };
     case SIGN_CARET:
+    case SIGN_COMPATIBLE:
     case SIGN_TILDE:
     case SIGN_PESSIMISTIC:
         return (struct interval){ end_from(r, o), end_after(r, o, numbers_kept(o, meaning)) };

@@ -22,6 +22,7 @@ enum sign_meaning {
     SIGN_AT_LEAST,
     SIGN_PREFIX,      /* 1.2 stands for 1.2.* */
     SIGN_CARET,       /* the first number that is not 0 stays */
+    SIGN_COMPATIBLE,  /* the first number stays, and if that is 0, the second too */
     SIGN_TILDE,       /* the first two numbers stay */
     SIGN_PESSIMISTIC, /* all numbers but the last stay */
 };
