@@ -15,7 +15,7 @@ from relays import Relay
 
 VERSIONS = ("1.0.0", "1.1.0", "1.2.0")
 # conda.md and huggingface.md: these groups take a whole package from one member.
-KINDS = [kind for kind in FORMATS if kind.merges_members and kind.name != "conda"]
+KINDS = [kind for kind in FORMATS if kind.is_released and kind.merges_members and kind.name != "conda"]
 IN_CI = ("maven", "pypi", "npm", "go", "docker")
 
 

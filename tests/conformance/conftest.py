@@ -3,7 +3,7 @@
 and a sample of the formats for the cases that are marked costly."""
 import pytest
 
-from conditions import CONDITIONS
+from conditions import CONDITIONS, KINDS
 
 # Manifests and layers, an index made from rows, a document for each package, and one for the repository.
 SAMPLE_FORMATS = ("docker", "maven", "npm", "deb")
@@ -42,7 +42,9 @@ def needs_upgraded_cluster(item):
     """A node of the last release does not keep new rules, and its cluster refuses a new format."""
     if not (condition_of(item) or "").startswith("mixed"):
         return False
-    is_new_format = not getattr(item.callspec.params.get("kind"), "is_released", True)
+    params = item.callspec.params
+    kind = params.get("kind") or KINDS.get(params.get("name"))
+    is_new_format = not getattr(kind, "is_released", True)
     return is_new_format or item.get_closest_marker("upgraded") is not None
 
 
