@@ -82,6 +82,14 @@ def size_pypi(node, up):
         yield label, measure(node, f"/group/simple/{name}/?format={JSON}")
 
 
+def size_pub(node, up):
+    put_group(node, "pub", up, cooldown={"duration": "P7D"})
+    for count in 2000 // SHARE, 20_000 // SHARE:
+        path = f"api/packages/big{count}"
+        up.files[path] = text = large_indexes.pub_versions(f"big{count}", count, up.url)
+        yield f"pub, {count} versions, {len(text) // 10**6} MB, empty cache", measure(node, f"/group/{path}")
+
+
 def size_conda(node, up):
     text = large_indexes.repodata(930000 // SHARE)
     up.files["noarch/repodata.json.zst"] = zstd(text)
@@ -124,7 +132,8 @@ def size_maven(node, _):
 
 def sizes():
     result = {}
-    for part in (p for p in (size_npm, size_pypi, size_conda, size_deb, size_maven) if wanted(p.__name__)):
+    parts = [part for name, part in globals().items() if name.startswith("size_") and wanted(name)]
+    for part in parts:
         node = Node(os.path.join(DIR, part.__name__), config={"log": {"access": False}}).start()
         up = Upstream()
         try:

@@ -47,7 +47,7 @@ static bool file_is_generated(const json_t *entry, const char *path, const json_
 {
     if (*path == '.' && !entry_is(entry, "file"))
         return patterns_match(
-            ".jfrog/* .index/* .meta/* .npm/* .pypi/* .nuget*/* .composer/* .cargo/* .git/*", path,
+            ".jfrog/* .index/* .meta/* .npm/* .pypi/* .nuget*/* .composer/* .cargo/* .git/* .pub/*", path,
             FNM_CASEFOLD);
     /* Nexus lists the document of an npm package under the package's name. */
     if (entry_is(entry, "npm") && !text_has_suffix(path, ".tgz") &&

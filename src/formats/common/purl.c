@@ -53,7 +53,7 @@ const char *purl_foreign_family(const char *type)
                                          "brew",       "cocoapods", "cpan",    "cran",      "ebuild",
                                          PURL_GENERIC, "github",    "hackage", "julia",     "luarocks",
                                          "mlflow",     "nix",       "opam",    "otp",       "pear",
-                                         "pub",        "qpkg",      "swid",    "swift",     "yocto" };
+                                         "qpkg",       "swid",      "swift",   "yocto" };
 
     if (strcmp(type, "alpine") == 0) /* OSV's name, and that of older releases of syft */
         return "apk";

@@ -195,7 +195,7 @@ def test_reset_connections(make_node):
     for kind in FORMATS:  # and every format still takes uploads; they wait for those without a client
         method, path, body, headers = uploads(kind, admin, random.Random(seed), 10**6)[0]
         r = admin.repo(method, path, body, headers)
-        assert r.status in (200, 201, 413), (kind, r)  # the text may be longer than a format allows
+        assert r.status < 300 or r.status == 413, (kind, r)  # the text may be longer than a format allows
     assert node.stop() == 0, node.tail(60)
     with open(node.log_path, "rb") as f:
         log = f.read()

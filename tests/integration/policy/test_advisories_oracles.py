@@ -22,6 +22,7 @@ ECOSYSTEMS = {
     "npm": ("npm", "p%d", SEMVER),
     "Go": ("go", "example.com/p%d", SEMVER),
     "Hex": ("hexpm", "p%d", SEMVER),
+    "Pub": ("pub", "p%d", SEMVER),
     "NuGet": ("nuget", "P%d", [*SEMVER, ".1"]),
     "PyPI": ("pypi", "p%d", [".dev1", "a2", "a10", "b1", "rc1", "", ".post1", ".1"]),
     "Maven": ("maven", "org.example:p%d", ["-alpha-2", "-alpha-10", "-M1", "-RC1", "", "-sp1", ".1"]),

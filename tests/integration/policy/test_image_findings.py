@@ -288,8 +288,8 @@ def test_a_blocked_range_finds_a_component_with_an_epoch(bench):
 def test_a_scan_covers_only_the_types_that_it_lists(bench):
     admin, repo = bench.admin, bench.repository("docker")
     described = image(admin, f"{repo}/web")
-    scan(admin, described, "pkg:rpm/rare/a@1-1", "pkg:pub/b@1.0.0")
-    admin.must("PUT", f"/scans/{described['digest']}?vulnerabilities=true", cyclonedx("pkg:pub/b@1.0.0"))
+    scan(admin, described, "pkg:rpm/rare/a@1-1", "pkg:swift/b@1.0.0")
+    admin.must("PUT", f"/scans/{described['digest']}?vulnerabilities=true", cyclonedx("pkg:swift/b@1.0.0"))
     [gap] = version(admin, repo)["contents"]["unchecked"]
     assert gap == "not covered by any advisory source or scan: rpm"
 
@@ -298,12 +298,12 @@ def test_a_scan_covers_only_the_types_that_it_lists(bench):
 def test_the_scanner_of_one_team_cannot_declare_the_image_of_another_clean(bench, tmp_path):
     admin, repo = bench.admin, bench.repository("docker")
     described = image(admin, f"{repo}/web")
-    scan(admin, described, "pkg:pub/b@1.0.0", vulnerability="CVE-2099-7")
+    scan(admin, described, "pkg:swift/b@1.0.0", vulnerability="CVE-2099-7")
     cli = Cli(tmp_path, f"http://127.0.0.1:{bench.node.api_port}").login()
     cli("role", "put", "team", "api_scan_permissions=write", f"{bench.repository('docker')}=read")
     admin.put_user("team", roles=["team"])
     team, path = bench.node.client().login("team"), f"/scans/{described['digest']}?vulnerabilities=true"
-    assert team.api("PUT", path, cyclonedx("pkg:pub/b@1.0.0")).status == 403
+    assert team.api("PUT", path, cyclonedx("pkg:swift/b@1.0.0")).status == 403
     assert version(admin, repo)["finding_count"] == 1
 
 

@@ -20,6 +20,7 @@ from hexpm_kit import package as hex_package
 from maven_kit import QUICK
 from npm_clients import COMMANDS, installed
 from nuget_kit import nupkg
+from pub_kit import dart_install, dart_project
 from terraform_kit import module
 from tools import TOOLS, helm_program, locked, script
 
@@ -492,6 +493,23 @@ class Hf(Habits):
     def project(self, w):
         """The user's profile loads the file, as the text advises."""
         w.env["BASH_ENV"] = str(next(w.home.glob(".config/huggingface/*.sh")))
+
+
+class Dart(Habits):
+    format, proof, own_etc = "pub", ".pub-cache/hosted/*/{}-1.0.0/pubspec.yaml", True
+
+    def prepare(self, w):
+        """dart trusts only the system's certificates."""
+        dart_install(w)
+        w.path("/etc/ssl").unlink()  # the link to the machine's folder
+        with open(w.env["SSL_CERT_FILE"], "rb") as authority:
+            w.write("/etc/ssl/certs/ca-certificates.crt", authority.read())
+
+    def package(self, w, package):
+        dart_project(w, package)
+
+    def project(self, w):
+        dart_project(w, "app")
 
 
 class Rebar3(Habits):

@@ -775,4 +775,8 @@ def drivers_below(base):
         yield from drivers_below(driver)
 
 
+for file_name in sorted(os.listdir(os.path.dirname(__file__))):  # drivers with a file of their own
+    if file_name.endswith("_driver.py"):
+        importlib.import_module(file_name.removesuffix(".py"))
+
 FORMATS = list(drivers_below(Format))

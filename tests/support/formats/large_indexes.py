@@ -111,3 +111,16 @@ def project_page(name, count, url):
                 "upload-time": "2020-01-01T00:00:00.000000Z", "yanked": False}
 
     return json.dumps({"name": name, "files": list(map(entry, range(count)))}).encode()
+
+
+def pub_versions(name, count, url):
+    """About 2 KB for each version."""
+
+    def entry(n):
+        pubspec = {"name": name, "version": f"1.0.{n}", "description": _digest(n, "sha512")}
+        pubspec["dependencies"] = {f"{name}_plugin": f"^{n // 40}.1.0" for name in _dependencies(n, 55)}
+        published = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(_released(n)))
+        archive = {"archive_url": f"{url}/{name}-1.0.{n}.tar.gz", "archive_sha256": _digest(n)}
+        return {"version": f"1.0.{n}", "pubspec": pubspec, "published": published, **archive}
+
+    return json.dumps({"name": name, "versions": list(map(entry, range(count)))}).encode()
