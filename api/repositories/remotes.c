@@ -148,7 +148,7 @@ static void test_begin(struct test *t, const char *type, const json_t *given,
                   one);
         return;
     }
-    one->remote.bare_token = type && type_has_bare_tokens(type);
+    one->remote.token_prefix = type ? type_token_prefix(type) : NULL;
     upstream_trial(worker_of(t->task.req)->upstream,
                    &(struct trial_order){
                        .remote = &one->remote,

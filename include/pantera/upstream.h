@@ -30,7 +30,7 @@ struct upstream_remote {
     const char *url;                 /* http(s); no slash at the end, no user info, query or fragment */
     const char *username, *password; /* NULL: none */
     const char *token;               /* sent as Bearer; NULL: none */
-    bool bare_token;                 /* if the remote refuses that, the token is sent without Bearer */
+    const char *token_prefix;        /* replaces "Bearer " if the remote refuses that; NULL: no retry */
     /* host of a token service that may also get username and password; NULL: only the remote's own host */
     const char *auth_host;
     const char *public_key; /* armored OpenPGP keys that sign its indexes; or NULL */

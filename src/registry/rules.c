@@ -75,7 +75,7 @@ static void proxy_load(struct registry *r, struct repo_entry *e)
         rules->remote_count = 0;
     }
     for (unsigned i = 0; i < rules->remote_count; i++) {
-        rules->remotes[i].bare_token = type_has_bare_tokens(e->pub.type);
+        rules->remotes[i].token_prefix = type_token_prefix(e->pub.type);
         rules->remotes[i].is_offline = s->offline;
         rules->remotes_hash += (int64_t)(hash_text(rules->remotes[i].url) / 2 / UPSTREAM_REMOTES);
     }

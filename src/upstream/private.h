@@ -50,6 +50,7 @@ struct upstream_private {
     struct aws_login *aws_login; /* gives `basic`; or NULL */
     bool uses_aws, waits_for_aws;
     bool dropped_credentials; /* a redirect led away from the server that they are for */
+    const char *token_prefix; /* a constant of the format, for `bare` */
     bool bare, other_form;    /* `token` is sent without Bearer; the other form is still to be tried */
     struct challenge challenge;
     struct buf answer;       /* of the token service, or of a refusal */

@@ -479,7 +479,7 @@ void request_hop(struct upstream_private *p)
     list[n++] = "User-Agent: pantera/" PANTERA_VERSION;
     if (strcmp(p->url.origin, p->asked_origin) == 0) { /* no other server gets credentials */
         if (p->token && p->bare)
-            list[n] = arena_printf(&p->arena, "Authorization: %s", p->token);
+            list[n] = arena_printf(&p->arena, "Authorization: %s%s", p->token_prefix, p->token);
         else if (p->token || p->bearer)
             list[n] = arena_printf(&p->arena, "Authorization: Bearer %s", p->token ? p->token : p->bearer);
         else

@@ -58,7 +58,8 @@ void signin_prepare(struct upstream_private *p)
                        : arena_printf(a, "hint\n%s\n%s", p->identity, place_of(a, r->path));
     p->challenge.scope = r->scope ? arena_strdup(a, r->scope) : NULL;
     const char *unused;
-    p->other_form = p->token && remote->bare_token;
+    p->token_prefix = remote->token_prefix;
+    p->other_form = p->token && p->token_prefix;
     p->bare = p->other_form && tokens_get(a, bare_key(p), &unused);
 }
 

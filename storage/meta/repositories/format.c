@@ -67,11 +67,11 @@ bool type_cooldown_is_opt_in(const char *type)
     return f && f->cooldown_is_opt_in;
 }
 
-bool type_has_bare_tokens(const char *type)
+const char *type_token_prefix(const char *type)
 {
     const struct meta_format *f = type_rules(type);
 
-    return f && f->bare_tokens;
+    return f ? f->token_prefix : NULL;
 }
 
 bool type_conceals_names(const char *type)

@@ -110,8 +110,9 @@ struct meta_format {
     /* No document lists the files of a repository, so a deleted file is restored by its row alone. */
     bool is_its_files;
     bool cooldown_is_opt_in; /* Only a proxy's own settings turn its cooldown on. */
-    /* Clients send a token without the word Bearer, so an upstream may accept only that form. */
-    bool bare_tokens;
+    /* What clients send before a token in place of "Bearer ", so an upstream may accept only that form. It
+     * can be "". NULL: they send Bearer. */
+    const char *token_prefix;
     /* The usual upstream answers 401 for an unknown name if it gets no credentials. */
     bool conceals_names;
     /* Clients send their credentials along a redirect to any host, so they are never sent to the bucket. */
@@ -135,7 +136,7 @@ bool types_fit(const char *type, const char *other); /* a group can have members
 const char *type_versions(const char *type);         /* or "" */
 bool type_is_its_files(const char *type);
 bool type_cooldown_is_opt_in(const char *type);
-bool type_has_bare_tokens(const char *type);
+const char *type_token_prefix(const char *type);
 bool type_conceals_names(const char *type);
 bool type_avoids_redirects(const char *type);
 bool type_can_have_name(const char *type, const char *repo);
