@@ -90,6 +90,14 @@ def size_pub(node, up):
         yield f"pub, {count} versions, {len(text) // 10**6} MB, empty cache", measure(node, f"/group/{path}")
 
 
+def size_galaxy(node, up):
+    put_group(node, "galaxy", up, cooldown={"duration": "P7D"})
+    for count in 1000 // SHARE, 10_000 // SHARE:
+        up.files.update(large_indexes.galaxy_pages(f"big{count}", count))
+        path = f"/group/api/v3/collections/acme/big{count}/versions/"
+        yield f"galaxy, {count} versions, empty cache", measure(node, path)
+
+
 def size_conda(node, up):
     text = large_indexes.repodata(930000 // SHARE)
     up.files["noarch/repodata.json.zst"] = zstd(text)

@@ -40,7 +40,9 @@ class UndatedRelay(Relay):
         return answer
 
 
-@pytest.mark.parametrize("name", ["cargo", "gem", "hexpm", "nuget", "pakx", "php", "pub", "pypi", *MISSING])
+@pytest.mark.parametrize(
+    "name", ["cargo", "galaxy", "gem", "hexpm", "nuget", "pakx", "php", "pub", "pypi", *MISSING]
+)
 def test_an_undated_index_lists_what_can_be_downloaded(place, name):
     kind = KINDS[name.split()[-1]]
     hosted, package = place.repository(kind), kind.packages[0]

@@ -82,7 +82,7 @@ static const char *upstream_of(struct arena *a, const json_t *entry, const json_
             url = json_get_text(old, indexes[i][1]);
     if (entry_is(entry, "pypi"))
         return pypi_index_url(a, url, *folder ? folder : "simple");
-    return url;
+    return plan_index_url(a, entry, url);
 }
 
 static void repository_plan(struct migration *m, const json_t *listed)

@@ -46,9 +46,9 @@ const char *file_import_path(struct arena *a, const json_t *entry, const char *p
 static bool file_is_generated(const json_t *entry, const char *path, const json_t *paths)
 {
     if (*path == '.' && !entry_is(entry, "file"))
-        return patterns_match(
-            ".jfrog/* .index/* .meta/* .npm/* .pypi/* .nuget*/* .composer/* .cargo/* .git/* .pub/*", path,
-            FNM_CASEFOLD);
+        return patterns_match(".jfrog/* .index/* .meta/* .npm/* .pypi/* .nuget*/* .composer/* .cargo/* "
+                              ".git/* .pub/* .ansible/*",
+                              path, FNM_CASEFOLD);
     /* Nexus lists the document of an npm package under the package's name. */
     if (entry_is(entry, "npm") && !text_has_suffix(path, ".tgz") &&
         patterns_match("* @*/*", path, FNM_PATHNAME))

@@ -128,6 +128,8 @@ void plan_upstream(struct migration *m, const char *from, const char *url, bool 
 void plan_offline(struct migration *m, const char *from); /* The proxy may not ask its upstream. */
 /* Old servers keep the address of a PyPI without the folder of its index. */
 const char *pypi_index_url(struct arena *a, const char *url, const char *folder);
+/* The same for any format whose upstreams have a usual end (upstream_layout.expects_end). */
+const char *plan_index_url(struct arena *a, const json_t *entry, const char *url);
 /* Renames the groups' members and drops what no group here can have. Call it after the last
  * plan_repository. */
 void plan_groups_finish(struct migration *m);

@@ -104,6 +104,8 @@ static void proxy_plan(struct migration *m, const json_t *old)
 
     if (entry_is(plan_entry(m, from), "pypi"))
         url = pypi_index_url(&m->cli->arena, url, "simple");
+    else
+        url = plan_index_url(&m->cli->arena, plan_entry(m, from), url);
     if (entry_is(plan_entry(m, from), "file") &&
         json_integer_value(json_object_get(proxy, "contentMaxAge")) >= 0)
         plan_leave(m, "expiry of files in repository", from,

@@ -8,6 +8,8 @@
 
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/format.h"
+#include "pantera/format/clients.h"
 #include "src/cli/migrate/migrate.h"
 
 const char *entry_type(const json_t *entry)
@@ -220,6 +222,19 @@ const char *pypi_index_url(struct arena *a, const char *url, const char *folder)
     const char *base = text_has_suffix(url, "/") ? text_without_suffix(a, url, "/") : url;
 
     return strcmp(path_file_name(base), folder) == 0 ? base : arena_printf(a, "%s/%s", base, folder);
+}
+
+const char *plan_index_url(struct arena *a, const json_t *entry, const char *url)
+{
+    const struct format *format = format_of_type(entry_type(entry), NULL);
+    const struct upstream_layout *layout = format ? &format->clients->upstream : NULL;
+    const char *host = strstr(url, "://");
+
+    if (!layout || !layout->expects_end || !host)
+        return url;
+    if (strstr(strchrnul(host + strlen("://"), '/'), layout->usual_end))
+        return url;
+    return pypi_index_url(a, url, layout->usual_end + 1);
 }
 
 void plan_upstream(struct migration *m, const char *from, const char *url, bool has_password, int64_t index_s,

@@ -20,6 +20,7 @@ static const struct {
     { "go", "*/@latest" },
     { "nuget", ".nuget*/* *.nuspec" },
     { "cargo", ".cargo/* .git/* config.json index/* *.json [123]/* [!/][!/]/[!/][!/]/*" },
+    { "galaxy", ".ansible/*.json api api/v3/collections/* */collections/index/*" },
     { "gem", "*specs.4.8* quick/*.rz info/* api/* versions names" },
     { "php", ".composer/* packages.json p/*.json p2/*.json" },
     { "conda", "*repodata*.json* channeldata.json" },

@@ -7,6 +7,7 @@ import pytest
 
 from client_habits import HABITS
 from client_trials import TRUST, Site, Trial
+from conditions import KINDS
 from drivers import FORMATS
 from pantera import PASSWORD, USER
 from workstation import Workstation
@@ -43,7 +44,7 @@ class QuickStart(Trial):
         self.admin("theirs").must("PUT", f"/repositories/{name}-up", upstream)
         remote = f"http://127.0.0.1:{self.admin('theirs').node.port}"
         if name != "docker":
-            remote += f"{sub_path}/{name}-up" + {"pypi": "/simple", "cargo": "/index"}.get(name, "")
+            remote += sub_path + KINDS[name].upstream(f"{name}-up")
         w = Workstation(next(self.folders), dict.fromkeys(TRUST, self.site.ca), self.habits.own_etc)
         self.habits.prepare(w)
         w.run(f"echo '{PASSWORD}' | pantera login {url} --user {USER} --pass-stdin")

@@ -25,7 +25,7 @@ from relays import WEB_PAGE, Relay
 CLIENTS = {
     "quick": ["skopeo"],
     "http": ["curl", "npm", "pip", "maven", "gradle", "skopeo", "cargo", "helm", "dotnet", "gem", "composer",
-             "apt", "dnf", "micromamba", "conan", "hf", "rebar3", "dart", "pakx"],
+             "apt", "dnf", "micromamba", "conan", "hf", "rebar3", "dart", "ansible", "pakx"],
     "https": ["go", "terraform"],
 }
 UPSTREAMS = ("vendor", "public")

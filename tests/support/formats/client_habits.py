@@ -13,6 +13,8 @@ from types import MappingProxyType
 import condas
 import pydist
 from deb_kit import small_deb
+from galaxy_kit import ansible_install
+from galaxy_kit import archive as collection
 from gem_kit import gem
 from helm_kit import chart
 from hexpm_kit import NO_BUSY_WAITING
@@ -510,6 +512,19 @@ class Dart(Habits):
 
     def project(self, w):
         dart_project(w, "app")
+
+
+class Ansible(Habits):
+    format, proof = "galaxy", ".ansible/collections/ansible_collections/acme/{}/MANIFEST.json"
+
+    def name(self, package):
+        return f"acme.{package}"
+
+    def prepare(self, w):
+        ansible_install(w)
+
+    def package(self, w, package):
+        w.write("package.file", collection(self.name(package), VERSION))
 
 
 class Rebar3(Habits):

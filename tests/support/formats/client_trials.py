@@ -7,6 +7,7 @@ import subprocess
 from urllib.parse import quote
 
 from client_habits import HABITS
+from conditions import KINDS
 from front import Front
 from pantera import PASSWORD, ROOT, USER, Node
 from workstation import Workstation
@@ -46,9 +47,8 @@ class Trial:
 
     def repositories_make(self):
         client, kind = self.client, self.habits.format
-        index = {"pypi": "/simple", "cargo": "/index"}.get(kind, "")
         url = f"http://127.0.0.1:{self.admin('theirs').node.port}"
-        remote = {"url": url if kind == "docker" else f"{url}/{client}-theirs{index}"}
+        remote = {"url": url + KINDS[kind].upstream(f"{client}-theirs")}
         proxy = {"storage": "default", "remotes": [remote | {"username": USER, "password": PASSWORD}]}
         proxy |= {"signature": "own"} if kind in ("deb", "rpm") else {}
         group = {"members": [f"{client}-own", f"{client}-proxy"], "upload_to": f"{client}-own"}

@@ -124,3 +124,18 @@ def pub_versions(name, count, url):
         return {"version": f"1.0.{n}", "pubspec": pubspec, "published": published, **archive}
 
     return json.dumps({"name": name, "versions": list(map(entry, range(count)))}).encode()
+
+
+def galaxy_pages(name, count):
+    """The versions of the collection acme.NAME in pages of 100, by their paths at an upstream."""
+    folder, pages = f"v3/collections/acme/{name}/versions/", {}
+    for first in range(0, count, 100):
+        items = []
+        for n in range(first, min(first + 100, count)):
+            date = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(_released(n)))
+            item = {"version": f"1.0.{n}", "href": f"/{folder}1.0.{n}/", "requires_ansible": ">=2.15.0"}
+            items.append(item | {"created_at": date, "updated_at": date, "marks": []})
+        following = f"/{folder}?offset={first + 100}" if first + 100 < count else None
+        page = {"meta": {"count": count}, "links": {"next": following}, "data": items}
+        pages[folder + (f"?offset={first}" if first else "?limit=100")] = json.dumps(page).encode()
+    return pages

@@ -32,6 +32,7 @@ static const struct {
     { "huggingface", "datasets/acme/lib/abababababababababababababababababababab/data/a.csv",
       "datasets/acme/lib", "abababababababababababababababababababab", FILE_CODE },
     { "pub", "lib/1.0.0+1/lib-1.0.0+1.tar.gz", "lib", "1.0.0+1", FILE_CODE },
+    { "galaxy", "acme.lib/1.0.0/acme-lib-1.0.0.tar.gz", "acme.lib", "1.0.0", FILE_CODE },
     { "hexpm", "lib/1.0.0/lib-1.0.0.tar", "lib", "1.0.0", FILE_CODE },
     { "maven", "o/x/plug_2.12_1.0/1.1/plug-1.1.jar", "o.x:plug_2.12_1.0", "1.1", FILE_CODE },
     { "maven", "o.x/lib/1.1/ivys/ivy.xml", "o.x:lib", "1.1", FILE_DESCRIPTOR },

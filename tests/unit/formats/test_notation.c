@@ -31,6 +31,7 @@ static const struct reading readings[] = {
     { "helm", "nginx:v2023.09.18", "nginx", "2023.09.18" },
     { "pub", "http:^0.0.3", "http", ">=0.0.3 <0.1.0-0" },
     { "pub", "http@^1.2.0+1", "http", ">=1.2.0+1 <2.0.0-0" },
+    { "galaxy", "acme.lib:>=1.2.0,<2.0.0", "acme.lib", ">=1.2.0 <2.0.0" },
     { "hexpm", "plug ~> 1.2", "plug", ">=1.2.0 <2.0.0-0" },
     { "hexpm", "plug ~> 1.2.3 and != 1.2.3 or == 3.0.0", "plug", ">1.2.3 <1.3.0-0 || 3.0.0" },
     { "go", "x.example/!big/~me@1.2.3", "x.example/Big/~me", "v1.2.3" },
