@@ -6,6 +6,8 @@
 #include <strings.h>
 
 #include "pantera/base/text.h"
+#include "pantera/format.h"
+#include "pantera/format/clients.h"
 #include "src/cli/migrate/migrate.h"
 
 #define SECURITY "/service/rest/v1/security"
@@ -81,15 +83,9 @@ static unsigned actions_of(const json_t *privilege)
 
 static const char *format_there(const json_t *entry)
 {
-    static const char *const renamed[][2] = {
-        { "file", "raw" }, { "maven", "maven2" }, { "deb", "apt" },
-        { "rpm", "yum" },  { "gem", "rubygems" }, { "php", "composer" }
-    };
+    const struct format *format = format_of_type(entry_type(entry), NULL);
 
-    for (size_t i = 0; i < sizeof renamed / sizeof *renamed; i++)
-        if (entry_is(entry, renamed[i][0]))
-            return renamed[i][1];
-    return NULL;
+    return format ? format->clients->nexus : NULL;
 }
 
 static bool names(const json_t *privilege, const char *key, const char *value)
