@@ -16,5 +16,7 @@ void gzip_store(const char *text, const char *comment, struct buf *ret);
 /* Unpacks one member that gzip_pack made. False: damaged, or over the limit of `ret`. */
 bool gzip_unpack(const void *data, size_t size, struct buf *ret);
 bool zlib_unpack(const void *data, size_t size, struct buf *ret); /* the same for zlib_pack */
+/* Unpacks the first of several members, and returns its packed size. 0: as false above. */
+size_t gzip_unpack_first(const void *data, size_t size, struct buf *ret);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Indexes that describe a whole repository, are published as a set, and may be signed
- * (deb, rpm, conda).
+ * (deb, rpm, conda, cran).
  * What:      a suite is such a set: indexes, and root documents that contain the sizes and digests of the
  *            indexes. A format says which entries a release has in which indexes, and renders the root
  *            documents. The engine (package.h) calls it after each change of a package. Publishers get
@@ -170,11 +170,26 @@ struct suite_joint {                /* static const */
     /* For an index without entries: adds a member's text to `ret`, which has that of earlier members.
      * Optional. UPSTREAM: the text cannot be read, and `ret` is unchanged. */
     enum err (*merge)(const char *index, const char *text, size_t size, struct buf *ret, struct why *why);
-    /* Whether a stored file's entry belongs in this index. `text` begins with a line that has its key. */
+    /* Whether a stored file's entry belongs in this index. `text` begins with a line that has its key.
+     * NULL: every entry does. */
     bool (*belongs)(const char *index, const char *text);
+
+    /* For clients that read a single index and no root document (SUITE_SINGLE). The index then stands in the
+     * place of the root: `name` gives the name of the index, and `parts` lists an upstream's document as its
+     * own part. `write` makes the whole answer of the merged entries, and may change `text`. */
+    enum err (*write)(const struct document_request *q, struct buf *text, struct buf *ret,
+                      struct document_answer *answer, struct why *why);
+    /* Replaces archive_unpack_input for an upstream's index that is more than a packed text. Optional. */
+    void (*unpack)(struct input *in);
+    /* Instead of `base`, if suite_download.path is where proxies store a file: its path at the remote. */
+    const char *(*remote_path)(struct arena *a, const char *path);
 };
 #define SUITE_JOINT(its_name)                                                                                \
     .name = (its_name), .limit = 16 << 20, .is_signed = true, .dated = true, .catalog = true,                \
+    .recalls = true, .parts = suite_joint_parts, .compose = suite_joint_compose
+/* Add .is_signed if `write` signs. */
+#define SUITE_SINGLE(its_name)                                                                               \
+    .name = (its_name), .limit = SUITE_PART_MOST, .streamed = true, .dated = true, .catalog = true,          \
     .recalls = true, .parts = suite_joint_parts, .compose = suite_joint_compose
 unsigned suite_joint_parts(const struct document_source *s, const struct document *d, struct arena *a,
                            struct document *ret, unsigned room);
@@ -187,7 +202,7 @@ enum err suite_joint_compose(const struct document_request *q, const struct docu
 enum err suite_blocks_compose(const struct document_request *q, const struct document_source *sources,
                               unsigned count, struct buf *ret, struct document_answer *answer,
                               struct why *why);
-/* The member `undated` of the kind, if the indexes have no dates. */
+/* The member `undated` of the kind, for entries that have no date. */
 unsigned suite_joint_undated(const struct document_source *s, const struct document *d, struct arena *a,
                              struct document_date *ret, unsigned room);
 
@@ -209,6 +224,19 @@ void suite_empty_get(struct http_request *req, const struct repo *repo, const st
 enum err suite_empty_compose(const struct document_request *q, const struct document_source *sources,
                              unsigned count, struct buf *ret, struct document_answer *answer,
                              struct why *why);
+
+/* Answers a GET of a single index. If no member has it, a hosted repository or a group with one sends an
+ * empty index, but only if `may_be_empty`: elsewhere, that would make a mistyped URL look valid. */
+void suite_single_get(struct http_request *req, const struct repo *repo, const struct suite_joint *j,
+                      const char *path, const char *wanted, bool may_be_empty);
+/* For suite_joint.empty. Add .is_signed if `write` signs. */
+#define SUITE_SINGLE_EMPTY(its_name)                                                                         \
+    .name = (its_name), .limit = 16 << 20, .dated = true, .audience = DOCUMENT_SHARED,                       \
+    .source = suite_single_source, .compose = suite_empty_compose
+void suite_single_source(struct worker *w, const struct repo *repo, const char *path, const char *package,
+                         void (*give)(enum err e, const struct why *why, const char *data, size_t size,
+                                      void *arg),
+                         void *arg);
 
 /* --- downloads through proxies --- */
 

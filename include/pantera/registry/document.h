@@ -157,8 +157,9 @@ const char *registry_signed_url(struct http_request *req, const struct repo *rep
 /* The release date of a version, if the index has no dates. */
 struct document_date {
     const char *version;
-    const char *path;    /* a file of the version; its Last-Modified is the date */
-    int64_t released_ms; /* 0: the remote gives no date; -1: it cannot be asked now */
+    const char *path;        /* a file of the version; its Last-Modified is the date */
+    int64_t released_ms;     /* 0: the remote gives no date; -1: it cannot be asked now */
+    const char *remote_path; /* if the remote has the file under another path; or NULL */
 };
 enum { DOCUMENT_DATES = 64, CATALOG_DATES = 131072 }; /* for each source */
 

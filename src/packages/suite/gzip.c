@@ -55,7 +55,8 @@ void gzip_store(const char *text, const char *comment, struct buf *ret)
     buf_u32(ret, (uint32_t)size);
 }
 
-static bool unpack(const void *data, size_t size, int window, struct buf *ret)
+/* Returns the size of the stream at the beginning of `data`, or 0 if it cannot be unpacked. */
+static size_t unpack(const void *data, size_t size, int window, struct buf *ret)
 {
     z_stream z = { .next_in = (Bytef *)(uintptr_t)data, .avail_in = (uInt)size };
     int status = Z_OK;
@@ -70,15 +71,20 @@ static bool unpack(const void *data, size_t size, int window, struct buf *ret)
         budget_add_unpacked(STEP - z.avail_out);
     }
     inflateEnd(&z);
-    return status == Z_STREAM_END && z.avail_in == 0;
+    return status == Z_STREAM_END ? size - z.avail_in : 0;
 }
 
-bool gzip_unpack(const void *data, size_t size, struct buf *ret)
+size_t gzip_unpack_first(const void *data, size_t size, struct buf *ret)
 {
     return unpack(data, size, GZIP_WINDOW, ret);
 }
 
+bool gzip_unpack(const void *data, size_t size, struct buf *ret)
+{
+    return size && unpack(data, size, GZIP_WINDOW, ret) == size;
+}
+
 bool zlib_unpack(const void *data, size_t size, struct buf *ret)
 {
-    return unpack(data, size, WINDOW, ret);
+    return size && unpack(data, size, WINDOW, ret) == size;
 }

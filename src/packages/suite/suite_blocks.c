@@ -74,7 +74,7 @@ static void record_write(const struct suite_blocks *b, const struct suite_block 
 
     buf_init(&record, SUITE_TEXT_MOST);
     buf_init(&packed, SUITE_TEXT_MOST);
-    if (block->size >= PACKED_FROM)
+    if (block->size >= PACKED_FROM && !b->reader.kind->write)
         (void)gzip_pack(block->text, block->size, &packed);
     buf_u32(&record, b->damaged);
     string_write(&record, b->damage.text);

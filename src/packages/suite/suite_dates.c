@@ -25,7 +25,8 @@ static void candidate_add(const struct candidates *c, const struct document_sour
     json_t *set = recall_has_package(s->recall, e->package) ? c->in_use : c->others;
     const struct index_entry entry = { .package = e->package, .version = e->version };
 
-    if (json_object_size(set) < CATALOG_DATES && index_admit(&ADMISSION_BY_POLICY, s, &entry).allowed)
+    if (!e->released_ms && json_object_size(set) < CATALOG_DATES &&
+        index_admit(&ADMISSION_BY_POLICY, s, &entry).allowed)
         json_object_set_new_nocheck(set, arena_printf(scratch, "%s %s", e->package, e->version),
                                     json_string_nocheck(e->downloads->path));
 }
@@ -55,9 +56,23 @@ static struct candidates candidates_of(const struct document_source *s, const st
     return c;
 }
 
+static struct document_date date_of(const struct document *d, const char *version, const char *path,
+                                    struct arena *a)
+{
+    const struct suite_joint *j = suite_joint_of(d->kind);
+    struct document_date date = { .version = version, .path = path };
+
+    if (j->remote_path)
+        date.remote_path = j->remote_path(a, path);
+    else
+        date.path = arena_printf(a, "%s%s", j->base(a, d->path), path);
+    return date;
+}
+
 /* Lists the versions that would be in cooldown if they had been released at `latest_ms`. */
 static unsigned versions_choose(const struct document_source *s, json_t *set, int64_t latest_ms,
-                                const char *base, struct arena *a, struct document_date *ret, unsigned room)
+                                const struct document *d, struct arena *a, struct document_date *ret,
+                                unsigned room)
 {
     const char *version;
     json_t *path;
@@ -65,9 +80,7 @@ static unsigned versions_choose(const struct document_source *s, json_t *set, in
 
     json_object_foreach (set, version, path)
         if (count < room && !policy_suppose(s->policy, version, latest_ms).allowed)
-            ret[count++] =
-                (struct document_date){ .version = version,
-                                        .path = arena_printf(a, "%s%s", base, json_string_value(path)) };
+            ret[count++] = date_of(d, version, json_string_value(path), a);
     return count;
 }
 
@@ -77,12 +90,11 @@ unsigned suite_joint_undated(const struct document_source *s, const struct docum
     if (s->date_count) /* The first call has listed them all. */
         return 0;
     const struct candidates c = candidates_of(s, d, a);
-    const char *base = suite_joint_of(d->kind)->base(a, d->path);
     int64_t now_ms = clock_wall_ms();
     /* No file is newer than the index that lists it. This saves dating a distribution's stable release. */
     bool trusts_index = json_object_size(c.others) > LARGE_SUITE && s->modified_ms > 0;
-    unsigned count = versions_choose(s, c.in_use, now_ms, base, a, ret, room);
+    unsigned count = versions_choose(s, c.in_use, now_ms, d, a, ret, room);
 
-    return count + versions_choose(s, c.others, trusts_index ? s->modified_ms : now_ms, base, a, ret + count,
+    return count + versions_choose(s, c.others, trusts_index ? s->modified_ms : now_ms, d, a, ret + count,
                                    room - count);
 }

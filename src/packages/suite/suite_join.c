@@ -3,7 +3,7 @@
  *
  *   sources   the root document of each member; its parts are the indexes that the root names
  *   merge     each index: hosted members first; without blocked versions and names that upstream may not have
- *   render    root documents for the new indexes, with our signature
+ *   render    root documents for the new indexes, with our signature; or suite_joint.write for a single index
  *
  * The same sources always give the same indexes, so a client can get files of one set from several nodes. */
 #include <stdlib.h>
@@ -73,7 +73,7 @@ struct join {
     struct document_answer *answer;
 };
 
-/* The index that is being written: a series of gzip members. */
+/* The index that is being written: a series of gzip members, or only a text for suite_joint.write. */
 struct index_file {
     struct join *join;
     const char *name;
@@ -103,9 +103,11 @@ static void pending_pack(struct index_file *f)
 
 static void text_add(struct index_file *f, const char *text, size_t size)
 {
+    (void)buf_add(&f->pending, text, size);
+    if (f->join->kind->write)
+        return;
     digester_update(f->text, text, size);
     f->size += size;
-    (void)buf_add(&f->pending, text, size);
     if (f->pending.length >= PACK_FROM)
         pending_pack(f);
 }
@@ -276,6 +278,35 @@ static void index_end(struct index_file *f, const char *name)
         file_add(j, plain, "application/gzip", f->packed_size);
 }
 
+/* Adds the entries of all members to `f`, or their texts to `merged`. */
+static enum err take_members(struct index_file *f, struct buf *merged, struct why *why)
+{
+    struct join *j = f->join;
+    enum err e = OK;
+
+    json_object_clear(j->seen);
+    for (unsigned i = 0; i < j->count && !e; i++) {
+        recall_restart(j->members[i].source->recall, j->kind->belongs, f->name);
+        e = take_member(f, &j->members[i], f->name, merged, why);
+        take_recalled(f, j->members[i].source);
+    }
+    return e;
+}
+
+static enum err join_single(struct join *j, struct why *why)
+{
+    struct index_file f = { .join = j, .name = j->suite };
+
+    buf_init(&f.pending, SUITE_TEXT_MOST);
+    enum err e = take_members(&f, NULL, why);
+    if (!e && buf_err(&f.pending))
+        e = fail(why, ERR_TOO_BIG, "the index '%.100s' is too large", f.name);
+    if (!e)
+        e = j->kind->write(j->q, &f.pending, j->out, j->answer, why);
+    buf_free(&f.pending);
+    return e;
+}
+
 static enum err join_index(struct join *j, const char *name, struct why *why)
 {
     struct index_file f = {
@@ -283,19 +314,13 @@ static enum err join_index(struct join *j, const char *name, struct why *why)
     };
     const char *before = "", *after = "";
     struct buf merged;
-    enum err e = OK;
 
     buf_init(&merged, SUITE_TEXT_MOST);
     buf_init(&f.pending, SUITE_TEXT_MOST + PACK_FROM);
     if (j->kind->suite->frame)
         j->kind->suite->frame(name, &before, &after);
     text_add(&f, before, strlen(before));
-    json_object_clear(j->seen);
-    for (unsigned i = 0; i < j->count && !e; i++) {
-        recall_restart(j->members[i].source->recall, j->kind->belongs, name);
-        e = take_member(&f, &j->members[i], name, &merged, why);
-        take_recalled(&f, j->members[i].source);
-    }
+    enum err e = take_members(&f, &merged, why);
     text_add(&f, merged.data, merged.length);
     text_add(&f, after, strlen(after));
     index_end(&f, name);
@@ -391,6 +416,8 @@ static enum err join_all(struct join *j, const struct document_source *sources, 
         if ((e = suite_member_read(j->kind, &sources[i], j->q->path, wanted, a, &j->members[i], why)) ||
             (e = suite_member_verify(&sources[i], why)))
             return member_failed(&j->members[i], e, why);
+    if (j->kind->write)
+        return join_single(j, why);
     e = join_indexes(j, why);
     return e ? e : join_render(j, roots, roots_list(j, roots), why);
 }
@@ -438,6 +465,8 @@ enum err suite_empty_compose(const struct document_request *q, const struct docu
     for (unsigned i = 0; i < count; i++)
         if (sources[i].proxied) /* then the suite is not empty, and the client wants a file that it lacks */
             return fail(why, ERR_NOT_FOUND, "file not found in this suite");
+    if (j->kind->write)
+        return join_single(j, why);
     for (const char *name; !e && j->index_count < SUITE_PARTS && (name = strsep(&indexes, " "));)
         if (*name && !is_known(j, name))
             e = join_index(j, name, why);

@@ -157,7 +157,7 @@ static enum err absent_parts_remove(struct suite_member *m, struct arena *a, str
 enum err suite_member_read(const struct suite_joint *j, const struct document_source *root, const char *path,
                            const char *wanted, struct arena *a, struct suite_member *ret, struct why *why)
 {
-    *ret = (struct suite_member){ .source = root };
+    *ret = (struct suite_member){ .kind = j, .source = root };
     enum err e = j->parts(root, path, wanted, a, &ret->parts, why);
 
     if (!e && ret->parts.count > root->part_count)
@@ -176,10 +176,13 @@ static void replace_nuls(char *at, const char *end)
         *at = '\x01';
 }
 
-static void upstream_open(struct input *in, const struct document_source *s, bool packed)
+static void upstream_open(struct input *in, const struct suite_joint *j, const struct document_source *s,
+                          bool packed)
 {
     document_input(s, in);
-    if (packed)
+    if (packed && j->unpack)
+        j->unpack(in);
+    else if (packed)
         archive_unpack_input(in);
 }
 
@@ -193,7 +196,7 @@ enum err suite_member_text(const struct suite_member *m, unsigned part, struct a
         enum err e = suite_index_read(s, a, ret, why);
         return e ? e : buf_puts(ret, "");
     }
-    upstream_open(&in, s, m->parts.list[part].packed);
+    upstream_open(&in, m->kind, s, m->parts.list[part].packed);
     spool_copy(NULL, ret, &in);
     replace_nuls(ret->data, ret->data + ret->length);
     return input_end(&in, buf_err(ret), why);
@@ -210,7 +213,7 @@ void suite_reader_open(struct suite_reader *r, const struct suite_joint *j, cons
     arena_init(&r->arena);
     buf_init(&r->hosted, SUITE_TEXT_MOST);
     if (s->proxied) {
-        upstream_open(&r->in, s, packed);
+        upstream_open(&r->in, j, s, packed);
         return;
     }
     enum err e = suite_index_read(s, &r->arena, &r->hosted, &why);

@@ -10,6 +10,7 @@
 #define SUITE_TEXT_MOST MIB(1024) /* one index as text, if it is in memory */
 
 struct suite_member {
+    const struct suite_joint *kind;
     const struct document_source *source;
     struct suite_parts parts; /* in the order of source->parts */
 };

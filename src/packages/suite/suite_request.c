@@ -92,9 +92,12 @@ static uint64_t names_generation(struct arena *a, const struct repo *repo, const
     return gen_get(GEN_FOLDER, gen_artifact_hash(repo->id, path));
 }
 
-static const struct document_kind names_kind = {
-    .name = "suite-names", .source = names_source, .generation = names_generation, .compose = document_pass
-};
+/* No client sees the names: they only hide entries of upstreams. */
+static const struct document_kind names_kind = { .name = "suite-names",
+                                                 .audience = DOCUMENT_SHARED,
+                                                 .source = names_source,
+                                                 .generation = names_generation,
+                                                 .compose = document_pass };
 
 /* --- requests --- */
 
@@ -174,4 +177,42 @@ void suite_empty_get(struct http_request *req, const struct repo *repo, const st
     struct document d = { .kind = &j->empty, .path = root, .variant = indexes, .file = file };
 
     registry_document(req, repo, &d, reply_fail);
+}
+
+/* --- a single index --- */
+
+struct single_request { /* the request's memory */
+    struct repo_ref repo;
+    const struct suite_joint *joint;
+    const char *path, *wanted;
+};
+
+void suite_single_source(struct worker *w, const struct repo *repo, const char *path, const char *package,
+                         void (*give)(enum err e, const struct why *why, const char *data, size_t size,
+                                      void *arg),
+                         void *arg)
+{
+    (void)w, (void)repo, (void)path, (void)package;
+    give(OK, &(struct why){ "" }, "", 0, arg);
+}
+
+static void empty_or_fail(struct http_request *req, enum err e, const struct why *why)
+{
+    const struct single_request *s = req->context;
+    const struct repo *repo = repo_ref_get(worker_of(req)->registry, &s->repo);
+
+    if (e == ERR_NOT_FOUND && repo && repository_kind(repo) != REPO_PROXY)
+        suite_empty_get(req, repo, s->joint, s->path, s->wanted, NULL);
+    else
+        reply_fail(req, e, why);
+}
+
+void suite_single_get(struct http_request *req, const struct repo *repo, const struct suite_joint *j,
+                      const char *path, const char *wanted, bool may_be_empty)
+{
+    struct arena *a = &req->arena;
+    const struct single_request s = { repo_ref_of(repo), j, arena_strdup(a, path), arena_strdup(a, wanted) };
+
+    req->context = arena_memdup(a, &s, sizeof s);
+    suite_joint_get(req, repo, j, path, wanted, NULL, may_be_empty ? empty_or_fail : reply_fail);
 }

@@ -56,6 +56,18 @@ static int by_key(const void *a, const void *b)
     return memcmp(x->key, y->key, sizeof x->key);
 }
 
+/* If several entries name one file, the first one counts, as it does when members are merged. */
+static int by_key_and_position(const void *a, const void *b)
+{
+    const struct slot *x = a, *y = b;
+    uint32_t x_at, y_at;
+    int order = by_key(x, y);
+
+    memcpy(&x_at, x->record, sizeof x_at);
+    memcpy(&y_at, y->record, sizeof y_at);
+    return order ? order : (x_at > y_at) - (x_at < y_at);
+}
+
 struct document suite_table(const struct suite_joint *j, const char *path, const char *wanted)
 {
     return (struct document){ .kind = &j->table, .path = path, .variant = wanted, .composed = true };
@@ -109,13 +121,13 @@ static enum err index_add(const struct document_request *q, const struct documen
                           const struct suite_member *m, unsigned part, struct table_writer *w,
                           struct why *why)
 {
+    const struct suite_joint *j = joint_of(q->kind);
     struct suite_reader r;
 
     if (m)
-        suite_reader_open(&r, joint_of(q->kind), &source->parts[part], m->parts.list[part].index,
-                          m->parts.list[part].packed);
+        suite_reader_open(&r, j, &source->parts[part], m->parts.list[part].index, m->parts.list[part].packed);
     else
-        suite_reader_open(&r, joint_of(q->kind), source, "",
+        suite_reader_open(&r, j, source, j->write ? j->name(q->arena, q->path) : "",
                           suite_unpacked_name(q->arena, q->path) != q->path);
     for (struct suite_entry entry; suite_reader_next(&r, &entry);)
         if (!entry.damage)
@@ -139,7 +151,7 @@ enum err suite_table_compose(const struct document_request *q, const struct docu
         e = index_add(q, sources, m, i, &w, why);
     uint32_t slot_count = (uint32_t)(w.slots.length / sizeof(struct slot));
     if (slot_count)
-        qsort(w.slots.data, slot_count, sizeof(struct slot), by_key);
+        qsort(w.slots.data, slot_count, sizeof(struct slot), by_key_and_position);
     (void)buf_add(ret, w.slots.data, w.slots.length);
     (void)buf_add(ret, &slot_count, sizeof slot_count);
     e = e ? e : buf_err(&w.slots);
@@ -168,19 +180,18 @@ static bool slot_find(const struct document_source *table, const char *path, str
     if (!table_read(table, table->size - sizeof count, &count, sizeof count))
         return false;
     size_t first = table->size - sizeof count - count * sizeof wanted;
-    for (size_t low = 0, high = count; low < high;) {
+    size_t low = 0;
+    for (size_t high = count; low < high;) {
         size_t middle = (low + high) / 2;
         if (!table_read(table, first + middle * sizeof wanted, ret, sizeof *ret))
             return false;
-        int order = by_key(ret, &wanted);
-        if (order == 0)
-            return true;
-        if (order < 0)
+        if (by_key(ret, &wanted) < 0)
             low = middle + 1;
         else
             high = middle;
     }
-    return false;
+    return low < count && table_read(table, first + low * sizeof wanted, ret, sizeof *ret) &&
+           by_key(ret, &wanted) == 0;
 }
 
 static const char *record_find(const struct document_source *table, const char *path, struct arena *a)

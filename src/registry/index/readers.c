@@ -66,6 +66,7 @@ static void date_parcel(struct parcel *p, struct document_date *date)
 {
     parcel_text(p, &date->version);
     parcel_text(p, &date->path);
+    parcel_text_or_null(p, &date->remote_path);
     PARCEL_NUMBER(p, date->released_ms);
 }
 

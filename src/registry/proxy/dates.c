@@ -135,9 +135,10 @@ static void on_wake(struct follower *f)
 static void head_send(struct asked *asked, const struct repo *repo, const struct file_facts *facts)
 {
     struct source *s = asked->dates->source;
-    const char *path = asked->dates->list[asked->at].path;
-    struct flight_order o = { .file = { .path = date_path(&s->arena, path),
-                                        .url_path = percent_encode(&s->arena, path, true),
+    const struct document_date *date = &asked->dates->list[asked->at];
+    const char *remote_path = date->remote_path ? date->remote_path : date->path;
+    struct flight_order o = { .file = { .path = date_path(&s->arena, date->path),
+                                        .url_path = percent_encode(&s->arena, remote_path, true),
                                         .facts = facts },
                               .caller = s->caller,
                               .date = true };
