@@ -457,6 +457,7 @@ struct file_want {
     enum file_change change;
     bool in_folder;                /* `package` is a folder; search shows the file's own name */
     const char *url_path;          /* at the remote, encoded; NULL: `path`, encoded */
+    const char *other_url_path;    /* where upstream may have moved it; asked after a 404. Or NULL */
     const char *accept;            /* Accept header for upstream */
     const char *content_type;      /* of the answer; NULL: as stored */
     unsigned digest_kinds;         /* to compute when the file is stored */
@@ -497,6 +498,9 @@ struct file_want {
      *  - If an index cannot be read and no other names the file, the download fails, unless the file is
      *    cached. */
     bool named_by_index;
+    /* With named_by_index, if upstreams keep files that they no longer list: `package` and `version` are no
+     * guess, so such a file is evaluated like any other, by its Last-Modified. */
+    bool is_named_by_path;
     /* A group takes a whole package from the first member whose index has it (file_facts.presence), so a
      * stored file alone makes no owner, and none is recorded. */
     bool owned_by_package;

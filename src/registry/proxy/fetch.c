@@ -354,7 +354,7 @@ static void remote_give_up(struct flight *f, struct outcome outcome)
         return;
     }
     f->remote++;
-    f->bodily = false;
+    f->bodily = f->asks_other_path = false;
     f->unproven_ends = 0;
     flight_next(f);
 }
@@ -513,6 +513,17 @@ static bool confirms_other_file(struct flight *f)
            strcmp(url_path_of(&f->arena, row.url), url_path_of(&f->arena, f->request.url)) != 0;
 }
 
+static bool may_have_moved(const struct flight *f)
+{
+    return f->request.outcome == UPSTREAM_NOT_FOUND && f->order.file.other_url_path && !f->asks_other_path;
+}
+
+static void ask_for_other_path(struct flight *f)
+{
+    f->asks_other_path = true;
+    flight_next(f);
+}
+
 /* The response had no good status, or has broken off. */
 static void error_handle(struct flight *f)
 {
@@ -526,6 +537,8 @@ static void error_handle(struct flight *f)
         ask_again_with_get(f);
     else if (r->outcome == UPSTREAM_NOT_MODIFIED && f->record.has_copy)
         flight_unchanged(f);
+    else if (may_have_moved(f))
+        ask_for_other_path(f);
     else if (r->status != 416 || !resume_not(f))
         ask_failed(f);
 }
@@ -657,6 +670,8 @@ static const char *url_at_remote(const struct flight *f)
 {
     if (f->page)
         return f->next_page;
+    if (f->asks_other_path)
+        return f->order.file.other_url_path;
     if (f->facts.url)
         return f->facts.url;
     return f->order.urls ? f->order.urls->list[f->remote] : f->order.file.url_path;

@@ -154,6 +154,7 @@ struct flight {
     struct upstream_request request;
     enum ask_state ask;
     bool bodily;           /* ask the current remote with a plain GET, because its answer proved nothing */
+    bool asks_other_path;  /* the current remote lacks the file, so ask it for file_want.other_url_path */
     bool comparing;        /* the request is a HEAD for the digest of a cached document */
     const char *asked_url; /* if it has redirected to final_url; else NULL */
     const char *remote_url, *final_url, *etag, *last_modified, *content_type;

@@ -308,8 +308,10 @@ static const struct document *document_copy_or_null(struct arena *a, const struc
 struct file_want file_want_copy(struct arena *a, const struct file_want *want)
 {
     struct file_want copy = *want;
-    const char **const texts[] = { &copy.path,   &copy.package,      &copy.version,    &copy.url_path,
-                                   &copy.accept, &copy.content_type, &copy.accompanies };
+    const char **const texts[] = {
+        &copy.path,   &copy.package,      &copy.version,     &copy.url_path,
+        &copy.accept, &copy.content_type, &copy.accompanies, &copy.other_url_path
+    };
 
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         *texts[i] = arena_strdup_or_null(a, *texts[i]);

@@ -450,7 +450,7 @@ void serve_join(struct serve *s, const struct repo *repo)
                               .background = c->sized, /* The miss has been counted. */
                               .unreachable = s->unreachable,
                               .has_rivals = serve_has_rivals(s),
-                              .unnamed = unnamed };
+                              .unnamed = unnamed && !s->want.is_named_by_path };
 
     o.file.facts = unnamed ? &unknown : c->facts;
     if (resume_is_in_doubt(s))

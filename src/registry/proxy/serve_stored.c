@@ -166,6 +166,8 @@ static enum stored copy_identify(struct serve *s, const struct repo *proxy, stru
         return STORED_NONE;
     if (c->asked && !serve_identify(s))
         return STORED_NONE;
+    if (s->want.is_named_by_path)
+        return STORED_GOOD;
     if (c->err && entry->row.name && entry->row.version && *entry->row.version && entry->released_ms > 0)
         return copy_keep_identity(s, proxy, entry);
     if (c->err && policy_enforce_unnamed(s->worker, proxy, s->want.path, s->want.package, s->want.version,
