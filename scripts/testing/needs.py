@@ -21,14 +21,16 @@ PROGRAMS = {
     "package": "mmdebstrap",
     "php": "composer php",
     "prometheus": "prometheus promtool",
+    "r": "R Rscript",
     "rpm": "createrepo_c dnf rpm rpmbuild zypper",
     "ruby": "bundle gem ruby",
     "shells": "fish man zsh",
 }
-CLIENTS = "deb engines erlang gradle images maven mono node php rpm ruby"
+CLIENTS = "deb engines erlang gradle images maven mono node php r rpm ruby"
 # The key is the name of the folder that contains the tests. A folder without a row needs none of them.
 GROUPS = {
     # Formats
+    "cran": "r",
     "deb": "deb",
     "docker": "engines images",
     "file": "node",

@@ -8,6 +8,7 @@ import os
 import large_indexes
 from condas import package as conda_package
 from condas import zstd
+from cran_kit import package as cran_package
 from deb_kit import small_deb
 from formats import Session, in_threads, put_repo
 from load import DIR, QUICK, say, wanted
@@ -107,6 +108,20 @@ def size_conda(node, up):
         name, path = f"conda, {len(text) // 10**6} MB, as {file}", f"/group/noarch/{file}"
         yield f"{name}, {CLIENTS} clients", measure(node, path, CLIENTS)
         yield f"{name}, one more request", measure(node, path)
+
+
+def size_cran(node, up):
+    put_group(node, "cran", up, cooldown={"duration": "P7D"})
+    for folder, count in ("public", 23000 // SHARE), ("tenfold", 230000 // SHARE):
+        text, contrib = "".join(map(large_indexes.cran_entry, range(count))).encode(), f"{folder}/src/contrib"
+        up.files[f"{contrib}/PACKAGES.gz"] = gzip.compress(text, 1)
+        name, path = f"cran, {count} packages, {len(text) // 10**6} MB", f"/group/{contrib}/PACKAGES.gz"
+        yield f"{name}, {CLIENTS} clients, empty cache", measure(node, path, CLIENTS)
+        upload(node, f"/hosted/{contrib}/ours_1.0.tar.gz", cran_package("ours", "1.0"))
+        yield f"{name}, after an upload", measure(node, path)
+        yield f"{name}, one more request", measure(node, path)
+        up.files[f"{contrib}/p1_1.1-1.tar.gz"] = b"1"
+        yield f"{name}, the first download", measure(node, f"/group/{contrib}/p1_1.1-1.tar.gz")
 
 
 def size_deb(node, up):

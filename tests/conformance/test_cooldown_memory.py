@@ -10,7 +10,7 @@ from drivers import FORMATS
 from listed_digests import digests_text, has_digest
 from pantera import wait_until
 from relays import days_ago
-from upstream_story import REPLACING, DatingRelay, Story, shares_urls
+from upstream_story import DatingRelay, Story, shares_urls
 
 DEFAULT_CONDITION = "one node"
 HANG_SECONDS = 3.5  # A group waits two seconds before it turns to the next member.
@@ -23,7 +23,7 @@ def formats(is_wanted):
     return pytest.mark.parametrize("kind", list(filter(is_wanted, KINDS)), ids=str)
 
 
-replacing_formats = formats(lambda kind: kind.name in REPLACING)
+replacing_formats = formats(lambda kind: kind.replaces_versions)
 
 
 @pytest.fixture(name="story")
@@ -81,7 +81,7 @@ def test_a_removed_version_needs_a_successor_in_cooldown(story):
     story.assert_offers("1.0.5")
 
 
-@formats(lambda kind: kind.name not in REPLACING)
+@formats(lambda kind: not kind.replaces_versions)
 def test_a_release_that_upstream_took_down_is_not_offered_again(story):
     story.publish("1.0.5")
     path = story.lock("1.0.5")

@@ -17,7 +17,6 @@ from drivers import FORMATS, sha256
 from listed_digests import digests_text, has_digest
 from pantera import PASSWORD, import_file
 from relays import Answer, Relay, days_ago
-from upstream_story import REPLACING
 
 DEFAULT_CONDITION = "one node"
 VERSIONS = ("1.0.0", "1.1.0", "1.2.0")
@@ -154,7 +153,7 @@ class World:
 
     def may_recall(self, group, version):
         """cooldown.md: a cached version stays listed while its successor is in cooldown."""
-        return self.kind.name in REPLACING and any(
+        return self.kind.replaces_versions and any(
             version in m.removed and any(later >= version and self.is_young(m, later) for later in m.builds)
             for m in self.members(group)
         )

@@ -119,7 +119,8 @@ def site(tmp_path_factory):
 
 class Recording:
     """A client that keeps what it reads, without the values that a rebuild may change."""
-    VARYING = re.compile(r'\d{4}-\d\d-\d\dT[\d:.]+(Z|\+00:00)|\b1\d{9}(\d{3})?\b|"(_rev|tarballUrl)":"[^"]*"')
+    VARYING = re.compile(r'\d{4}-\d\d-\d\d[T ][\d:.]+(Z|\+00:00| UTC)|\b1\d{9}(\d{3})?\b'
+                         r'|"(_rev|tarballUrl)":"[^"]*"')
 
     def __init__(self, client):
         self.client, self.folder, self.texts = client, client.folder, {}
@@ -448,7 +449,7 @@ def test_deb_packages_stay_in_their_suites(site, tmp_path):
 
 @pytest.mark.long
 @pytest.mark.parametrize("name, like", [("gem", ".suites/told/%")] + [
-    (name, like) for name in ("deb", "rpm", "conda", "gem")
+    (name, like) for name in ("deb", "rpm", "conda", "cran", "gem")
     for like in (".suites/state.json", ".suites/shards/%", ".packages/%")])
 def test_a_single_part_of_a_suite_is_lost(site, name, like):
     kind = KINDS[name]

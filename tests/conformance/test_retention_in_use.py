@@ -12,6 +12,7 @@ import struct
 import pytest
 
 from condas import package as conda_package
+from cran_kit import windows_binary
 from deb_kit import small_deb
 from gem_kit import gem
 from npm_kit import document, tgz
@@ -55,6 +56,8 @@ NAMES = {
     "gem": (lambda s, v, platform: s.send("POST", "api/v1/gems", gem("lib", v, platform)), "java", "ruby"),
     "conda": (lambda s, v, subdir: s.send("PUT", f"{subdir}/lib-{v}-0.tar.bz2",
                                           conda_package("lib", v, subdir=subdir)), "osx-arm64", "linux-64"),
+    "cran": (lambda s, v, r: s.send("PUT", f"bin/windows/contrib/{r}/lib_{v}.zip", windows_binary("lib", v)),
+             "4.4", "4.5"),
     "terraform": (lambda s, v, platform: s.send("PUT", f"providers/acme/lib/{v}/{platform}",
                                                 provider("lib", v)), "darwin_arm64", "linux_amd64"),
 }

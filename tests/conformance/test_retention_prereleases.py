@@ -11,7 +11,7 @@ __all__ = ["running_site_fixture", "site_fixture"]
 DEFAULT_CONDITION = "one node"
 # Hugging Face's versions are commits, and in Conan keep_versions counts the revisions of one version.
 NUMBERED = [name for name, kind in KINDS.items()
-            if kind.has_versions and name not in ("huggingface", "conan")]
+            if kind.has_versions and kind.has_prereleases and name not in ("huggingface", "conan")]
 SUFFIXES = {"pypi": "rc{}", "conda": "rc{}", "gem": ".rc{}", "deb": "~rc{}", "rpm": "~rc{}"}
 
 

@@ -8,7 +8,6 @@ from relays import Relay, days_ago
 
 LONG_AGO_MS = 1577934245000
 OLD = ("1.0.0", "1.0.5", "1.9.0")
-REPLACING = ("conda", "deb", "helm", "rpm")  # Their upstreams routinely replace versions.
 
 
 def shares_urls(kind):

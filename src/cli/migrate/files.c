@@ -135,7 +135,7 @@ const char *file_package(struct arena *a, const json_t *entry, const char *path)
 bool property_is_generated(const char *key)
 {
     return patterns_match("sha256 artifactory.* npm.* pypi.* deb.* rpm.metadata.* chart.* nuget.* gem.* go.* "
-                          "crate.* conda.* composer.*",
+                          "crate.* conda.* cran.* composer.*",
                           key, 0);
 }
 

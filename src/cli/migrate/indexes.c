@@ -153,6 +153,20 @@ static void deb_facts(struct arena *a, const struct answer *index, json_t *facts
                                  stanza_field(a, stanza, "Version"), stanza_field(a, stanza, "SHA256")));
 }
 
+static void cran_paths(struct arena *a, const json_t *entry, const char *path, json_t *paths)
+{
+    if (text_has_suffix(path, "/PACKAGES.gz"))
+        set_add(paths, path);
+}
+
+static void cran_facts(struct arena *a, const struct answer *index, json_t *facts)
+{
+    for (const char *stanza = index->body; stanza; stanza = stanza_next(stanza))
+        if (*stanza_field(a, stanza, "Package"))
+            set_add(facts, arena_printf(a, "%s %s", stanza_field(a, stanza, "Package"),
+                                        stanza_field(a, stanza, "Version")));
+}
+
 /* --- helm, go --- */
 
 static void helm_paths(struct arena *a, const json_t *entry, const char *path, json_t *paths)
@@ -236,7 +250,7 @@ static const struct index_reader readers[] = {
     { "npm", npm_paths, npm_facts },       { "pypi", pypi_paths, pypi_facts },
     { "deb", deb_paths, deb_facts },       { "helm", helm_paths, helm_facts },
     { "go", go_paths, go_facts },          { "rpm", rpm_paths, rpm_facts },
-    { "conda", conda_paths, conda_facts },
+    { "conda", conda_paths, conda_facts }, { "cran", cran_paths, cran_facts },
 };
 
 static const struct index_reader *reader_of(const json_t *entry)

@@ -24,6 +24,7 @@ static const struct {
     { "gem", "*specs.4.8* quick/*.rz info/* api/* versions names" },
     { "php", ".composer/* packages.json p/*.json p2/*.json" },
     { "conda", "*repodata*.json* channeldata.json" },
+    { "cran", "*/PACKAGES */PACKAGES.gz */PACKAGES.rds */Meta/*.rds" },
     { "pub", ".pub/*.json api/packages/*" },
     { "hexpm", "names versions public_key packages/*" },
 };

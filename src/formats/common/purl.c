@@ -49,11 +49,11 @@ const char *purl_decode(struct arena *a, const char *text)
 /* Other types are indexed too. The list only tells a question about a type from a typing error. */
 const char *purl_foreign_family(const char *type)
 {
-    static const char *const types[] = { "alpm",       "apk",       "bazel",   "bitbucket", "bitnami",
-                                         "brew",       "cocoapods", "cpan",    "cran",      "ebuild",
-                                         PURL_GENERIC, "github",    "hackage", "julia",     "luarocks",
-                                         "mlflow",     "nix",       "opam",    "otp",       "pear",
-                                         "qpkg",       "swid",      "swift",   "yocto" };
+    static const char *const types[] = { "alpm",   "apk",       "bazel", "bitbucket", "bitnami",
+                                         "brew",   "cocoapods", "cpan",  "ebuild",    PURL_GENERIC,
+                                         "github", "hackage",   "julia", "luarocks",  "mlflow",
+                                         "nix",    "opam",      "otp",   "pear",      "qpkg",
+                                         "swid",   "swift",     "yocto" };
 
     if (strcmp(type, "alpine") == 0) /* OSV's name, and that of older releases of syft */
         return "apk";

@@ -44,8 +44,8 @@ def test_every_client_of_the_table_is_tried():
     assert set(HABITS) | NOT_RUN == set(TABLE)
 
 
-# helm and ansible do not ask for it, and the others read .zst files.
-WITHOUT_GZIP = {"helm", "ansible", "conda", "micromamba"}
+# helm and ansible do not ask for it, and the others read .zst or .gz files.
+WITHOUT_GZIP = {"helm", "ansible", "conda", "micromamba", "r"}
 NEWEST = {"maven": "RELEASE", "gradle": "1.+", "conan": "[~1]", "go": "latest"}  # so they need an index
 UNREAD = NOT_TEXT | {name for name, kind in KINDS.items() if not kind.client_reads_index}
 INDEX_READERS = [client for client, habits in HABITS.items() if habits.format not in UNREAD]

@@ -25,7 +25,7 @@ from relays import WEB_PAGE, Relay
 CLIENTS = {
     "quick": ["skopeo"],
     "http": ["curl", "npm", "pip", "maven", "gradle", "skopeo", "cargo", "helm", "dotnet", "gem", "composer",
-             "apt", "dnf", "micromamba", "conan", "hf", "rebar3", "dart", "ansible", "pakx"],
+             "apt", "dnf", "micromamba", "r", "conan", "hf", "rebar3", "dart", "ansible", "pakx"],
     "https": ["go", "terraform"],
 }
 UPSTREAMS = ("vendor", "public")
@@ -35,7 +35,7 @@ OUTAGES = ["refusing", "hanging", "offline", *ANSWERS]
 EXPIRED = {"metadata": {"ttl": "0s"}, "negative": {"ttl": "0s"}}
 PACKAGE = "dep"
 # These have the node's address, or paths of the workstation.
-LOCAL_FILES = ("*/conda-meta/*.json", ".nupkg.metadata")
+LOCAL_FILES = ("*/conda-meta/*.json", ".nupkg.metadata", "library/*/DESCRIPTION")
 
 
 class Build(Trial):

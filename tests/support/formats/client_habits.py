@@ -12,6 +12,7 @@ from types import MappingProxyType
 
 import condas
 import pydist
+from cran_kit import sources as r_sources
 from deb_kit import small_deb
 from galaxy_kit import ansible_install
 from galaxy_kit import archive as collection
@@ -446,6 +447,22 @@ class Conda(Habits):
 
     def project(self, w):
         w.write("~/env/conda-meta/history", "")
+
+
+class R(Habits):
+    format, proof = "cran", "library/{}/DESCRIPTION"
+
+    def words(self, package):
+        return super().words(package) | {"FILE": f"{package}_{VERSION}.tar.gz"}
+
+    def prepare(self, w):
+        w.path("~/library").mkdir()
+        w.env["R_LIBS_USER"] = f"{w.home}/library"
+        w.env["R_PROFILE"] = w.write("~/site-profile", "")  # Debian's own names a public mirror.
+
+    def package(self, w, package):
+        for path, text in r_sources(package, VERSION).items():
+            w.write(path, text)
 
 
 class Micromamba(Conda):

@@ -60,9 +60,11 @@ class Format:
     reads_names = True     # it lists the members of the archive that holds the publisher's files
     has_file_names = True  # URLs of files end in a name
     index_is_catalog = False  # one index lists all packages
+    replaces_versions = False  # upstreams routinely replace versions, so a proxy recalls those that it has
     is_released = True     # the last release has the format
     catalogs = ()          # paths that clients read even in the empty repository {hosted}
     orders_versions = True # versions have an order, unlike tags, revisions and commits
+    has_prereleases = True # a version can say that it is a prerelease
     tags_last_upload = False  # a tag or a branch moves to each new upload
     has_manifest = True    # the packages of `requests` have a manifest, so pages show dependencies
     merges_members = True  # a group joins its members' versions, instead of taking a package from one
@@ -320,7 +322,7 @@ class Go(Format):
 
 
 class Helm(Format):
-    name = "helm"
+    name, replaces_versions = "helm", True
     packages = ("lib", "lib-2x", "a-b-c")
     versions_accepted = ("2023.09.18", "1.0", "v2.0.0")
     index_is_catalog, catalogs = True, ("index.yaml",)
@@ -557,7 +559,7 @@ class Deb(Format):
     index_by_name, keeps_age = False, False
     packages = ("lib", "libx++6.1-dev", "0ad")
     dated_by, reads_names, catalogs = "header", False, ("dists/{hosted}/InRelease",)
-    index_is_catalog = True
+    index_is_catalog, replaces_versions = True, True
 
     def index(self, client, repo, package):
         signed = client.repo("GET", f"/{repo}/dists/stable/InRelease")
@@ -596,7 +598,7 @@ class Rpm(Format):
     versions_accepted = ("1.0~rc1", "2023.09^git1")
     foreign_texts = (b"ab\xff\xfecd", b"a\x01\x0cbcd")
     reads_names, catalogs = False, ("repodata/repomd.xml",)
-    index_is_catalog = True
+    index_is_catalog, replaces_versions = True, True
 
     def index(self, client, repo, package):
         return client.repo("GET", f"/{repo}/repodata/repomd.xml")
@@ -642,7 +644,7 @@ class Rpm(Format):
 
 
 class Conda(Format):
-    name, keeps_age = "conda", False
+    name, keeps_age, replaces_versions = "conda", False, True
     packages = ("lib", "_libgcc_mutex", "r-base.x")
     versions_accepted = ("2023.09.18", "1!1.0rc1+x_2")
     index_is_catalog, catalogs = True, ("noarch/repodata.json", "linux-64/repodata.json")

@@ -139,3 +139,15 @@ def galaxy_pages(name, count):
         page = {"meta": {"count": count}, "links": {"next": following}, "data": items}
         pages[folder + (f"?offset={first}" if first else "?limit=100")] = json.dumps(page).encode()
     return pages
+
+
+def cran_entry(n):
+    """About 300 bytes. The file of entry N has N as its content."""
+    published = time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(_released(n)))
+    needs = _dependencies(n * 40, 9)
+    return (
+        f"Package: p{n}\nVersion: 1.{n % 40}-1\nDepends: R (>= 3.5.0)\nImports: {', '.join(needs[:5])},\n"
+        f"        {needs[5]} (>= 1.{n % 40}), stats, utils\nSuggests: {', '.join(needs[6:])}, testthat\n"
+        f"License: MIT + file LICENSE\nMD5sum: {_digest(n, 'md5')}\nNeedsCompilation: no\n"
+        f"Published: {published}\n\n"
+    )

@@ -17,6 +17,7 @@ static const struct {
 } rows[] = {
     { "cargo", "lib/1.0.0/Lib-1.0.0.crate", "lib", "1.0.0", FILE_CODE },
     { "conan", "z/1.3/_/_/ab/package/cd/ef/conan_package.tgz", "z/1.3/_/_", "ab", FILE_CODE },
+    { "cran", "lib/1.0-2/src/contrib/lib_1.0-2.tar.gz", "lib", "1.0-2", FILE_CODE },
     { "conda-proxy", "noarch/lib-2d-1.0-py_0.conda", "lib-2d", "1.0", FILE_CODE },
     { "deb", "lib/2:1.0-1/lib_1.0-1_all.deb", "lib", "2:1.0-1", FILE_CODE },
     { "deb-proxy", "pool/main/l/lib/lib_1.0-1_all.deb", "lib", "1.0-1", FILE_CODE },

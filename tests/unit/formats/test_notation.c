@@ -44,6 +44,7 @@ static const struct reading readings[] = {
     { "pypi", "six<2", "six", "<2.dev0" },
     { "conda", "numpy=1.26", "numpy", ">=1.26dev <1.27dev" },
     { "conda", "numpy ==1.26|1.2*", "numpy", "1.26 || >=1.2dev <1.3dev" },
+    { "cran", "data.table (>= 1.2-3)", "data.table", ">=1.2-3" },
     { "gem", "rack (~> 2.2, >= 2.2.4)", "rack", ">=2.2.4 <3.A" },
     { "php", "acme/lib:~1.2", "acme/lib", ">=1.2-dev <2-dev" },
     { "php", "acme/lib:1.0 - 2.0", "acme/lib", ">=1.0-dev <2.1-dev" },

@@ -1,0 +1,241 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the records of DESCRIPTION and PACKAGES, which R calls DCF. R gives up a whole index if it cannot
+ * read one record, so such records are rejected at upload, and left out of an upstream's index. */
+#include <ctype.h>
+#include <string.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
+#include "src/formats/cran/cran.h"
+
+/* --- fields --- */
+
+static const char *line_after(const char *line)
+{
+    line = strchrnul(line, '\n');
+    return line + (*line != 0);
+}
+
+/* A line of blanks ends a record too. */
+static bool is_record_end(const char *line)
+{
+    line += strspn(line, " \t\r");
+    return !*line || *line == '\n';
+}
+
+bool cran_field_next(const char **at, struct cran_field *ret)
+{
+    while (**at == '#')
+        *at = line_after(*at);
+    if (is_record_end(*at))
+        return false;
+    size_t length = strcspn(*at, ":" CRAN_BLANKS);
+    *ret = (struct cran_field){ .begin = *at, .name_length = (*at)[length] == ':' ? length : 0 };
+    do
+        *at = line_after(*at);
+    while (isblank((unsigned char)**at) && !is_record_end(*at));
+    ret->end = *at;
+    return true;
+}
+
+bool cran_field_is(const struct cran_field *f, const char *name)
+{
+    return f->name_length == strlen(name) && memcmp(f->begin, name, f->name_length) == 0;
+}
+
+char *cran_field_value(struct arena *a, const struct cran_field *f)
+{
+    char *value = arena_alloc(a, (size_t)(f->end - f->begin));
+    size_t length = 0;
+
+    for (const char *at = f->begin + f->name_length + 1; at < f->end; at++)
+        if (*at != ' ' && !iscntrl((unsigned char)*at))
+            value[length++] = *at;
+        else if (length && value[length - 1] != ' ')
+            value[length++] = ' ';
+    if (length && value[length - 1] == ' ')
+        value[length - 1] = 0;
+    return value;
+}
+
+char *cran_record_value(struct arena *a, const char *record, const char *name)
+{
+    struct cran_field found = { 0 };
+
+    for (struct cran_field f; cran_field_next(&record, &f);)
+        if (cran_field_is(&f, name))
+            found = f;
+    return found.begin ? cran_field_value(a, &found) : NULL;
+}
+
+/* --- dependencies: "NAME" or "NAME (OPERATOR VERSION)", between commas --- */
+
+static const char *after_blanks(const char *at)
+{
+    return at + strspn(at, " ");
+}
+
+static const char *after_operator(const char *at)
+{
+    if (*at && strchr("<>=!", *at) && at[1] == '=')
+        return at + 2;
+    return *at == '<' || *at == '>' ? at + 1 : NULL;
+}
+
+/* R itself can also be required by its revision, such as "r56550". */
+static const char *after_version(const char *at)
+{
+    at += *at == 'r';
+    for (; isdigit((unsigned char)*at); at++) {
+        at += strspn(at, "0123456789");
+        if (*at != '.' && *at != '-')
+            return at;
+    }
+    return NULL;
+}
+
+/* NULL: the text has another form. */
+static const char *after_dependency(const char *at)
+{
+    if (!isalpha((unsigned char)*at))
+        return NULL;
+    while (isalnum((unsigned char)*at) || *at == '.')
+        at++;
+    at = after_blanks(at);
+    if (*at != '(')
+        return at;
+    if (!(at = after_operator(after_blanks(at + 1))) || !(at = after_version(after_blanks(at))))
+        return NULL;
+    at = after_blanks(at);
+    return *at == ')' ? after_blanks(at + 1) : NULL;
+}
+
+bool cran_dependencies_valid(const char *value)
+{
+    for (const char *at = value; *(at += strspn(at, ", "));)
+        if (!(at = after_dependency(at)) || (*at && *at != ','))
+            return false;
+    return true;
+}
+
+/* --- records --- */
+
+const char *cran_record_next(const char **at)
+{
+    const char *record = *at;
+
+    while (*record && (*record == '#' || is_record_end(record)))
+        record = line_after(record);
+    if (!*record)
+        return NULL;
+    *at = record;
+    for (struct cran_field f; cran_field_next(at, &f);)
+        continue;
+    return record;
+}
+
+const char *cran_record_damage(struct arena *a, const char *record)
+{
+    const char *at = record;
+
+    for (struct cran_field f; cran_field_next(&at, &f);) {
+        /* R ends a line at a carriage return too, so it would see a field that we do not. */
+        const char *cr = memchr(f.begin, '\r', (size_t)(f.end - f.begin));
+        while (cr && cr[1] == '\n')
+            cr = memchr(cr + 1, '\r', (size_t)(f.end - cr - 1));
+        if (!f.name_length || cr)
+            return "a line is neither a field nor an indented continuation";
+    }
+    const char *package = cran_record_value(a, record, "Package");
+    if (!package || !cran_name_valid(package))
+        return "Package must have letters, digits and dots, begin with a letter and not end with a dot";
+    const char *version = cran_record_value(a, record, "Version");
+    if (!version || !cran_version_valid(version))
+        return "Version must be two or more numbers between dots or dashes, such as 1.2-3";
+    /* R evaluates this field of every entry, to find the packages that fit its own version. */
+    const char *depends = cran_record_value(a, record, "Depends");
+    if (depends && !cran_dependencies_valid(depends))
+        return "Depends must be a list such as 'R (>= 4.1), lib'";
+    return NULL;
+}
+
+/* --- entries of PACKAGES --- */
+
+/* R appends Path and File to the folder's URL. NULL: the entry has neither. */
+static const char *url_of(struct arena *a, const char *record, const struct cran_path *p)
+{
+    const char *path = cran_record_value(a, record, "Path"), *file = cran_record_value(a, record, "File");
+
+    if (!path && !file)
+        return NULL;
+    const char *folder = path && *path ? arena_printf(a, "./%s/", path) : "./";
+    return text_replace(a, arena_printf(a, "%s%s", folder, file ? file : cran_file_name(a, p)), " ", "%20");
+}
+
+static const char *digest_of(struct arena *a, const char *record)
+{
+    const char *digest = cran_record_value(a, record, "SHA256");
+
+    if (!digest)
+        digest = cran_record_value(a, record, "MD5sum");
+    return digest ? digest : "";
+}
+
+/* "2026-03-22 10:00:00 UTC" */
+static int64_t published_ms(struct arena *a, const char *record)
+{
+    const char *text = cran_record_value(a, record, "Published");
+
+    if (text && text_has_suffix(text, " UTC"))
+        text = text_without_suffix(a, text, " UTC");
+    return rfc3339_ms(text);
+}
+
+/* Without Path and File, clients request every file as FOLDER/PACKAGE_VERSION.SUFFIX. Some ignore these
+ * fields anyway, and no entry can then send a client to the file of another package. */
+static struct strbuf text_of(struct arena *a, const char *record)
+{
+    struct strbuf text = strbuf_in(a);
+
+    for (struct cran_field f; cran_field_next(&record, &f);)
+        if (!cran_field_is(&f, "Path") && !cran_field_is(&f, "File"))
+            strbuf_add(&text, f.begin, (size_t)(f.end - f.begin));
+    strbuf_puts(&text, text_has_suffix(text.text, "\n") ? "\n" : "\n\n");
+    return text;
+}
+
+static void entry_describe(struct arena *a, const char *record, struct cran_path p, struct suite_entry *ret)
+{
+    const struct strbuf text = text_of(a, record);
+
+    p.package = cran_record_value(a, record, "Package");
+    p.version = cran_record_value(a, record, "Version");
+    const struct suite_download file = { .path = cran_stored_path(a, &p),
+                                         .url = url_of(a, record, &p),
+                                         .digest = digest_of(a, record) };
+    *ret = (struct suite_entry){ .package = p.package,
+                                 .version = p.version,
+                                 .key = arena_printf(a, "%s %s", p.package, cran_version_key(a, p.version)),
+                                 .downloads = arena_memdup(a, &file, sizeof file),
+                                 .download_count = 1,
+                                 .released_ms = published_ms(a, record),
+                                 .text = text.text,
+                                 .size = text.length };
+}
+
+bool cran_entry_next(struct arena *a, const char *folder, const char **at, struct suite_entry *ret)
+{
+    const char *record = cran_record_next(at);
+    struct cran_path p;
+
+    if (!record || !cran_path_read(a, cran_index_path(a, folder), &p))
+        return false;
+    const char *damage = cran_record_damage(a, record);
+    int first_line = (int)strcspn(record, "\r\n");
+    if (damage)
+        *ret = (struct suite_entry){ .damage = arena_printf(a, "%s: %.*s", damage, first_line, record) };
+    else
+        entry_describe(a, record, p, ret);
+    return true;
+}
