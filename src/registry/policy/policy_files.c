@@ -9,8 +9,10 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/policy/block.h"
+#include "pantera/meta/repositories/alias.h"
 #include "src/registry/policy/policy_view.h"
 
 struct files_load {
@@ -62,7 +64,42 @@ static int dates_compare(const void *a, const void *b)
     return strcmp(((const struct policy_date *)a)->version, ((const struct policy_date *)b)->version);
 }
 
-/* A catalog lists the digest of each file, so its view has all blocks of digests. */
+/* Not every catalog lists SHA-256 digests. So each block of a stored file is added once more, with the key
+ * "PACKAGE VERSION". */
+static void stored_versions_add(struct policy_view *v, struct meta_reader *r, const char *store,
+                                unsigned count)
+{
+    unsigned char sha256[32];
+
+    for (unsigned i = 0; i < count; i++) {
+        struct policy_block block = v->digests[i];
+        if (!hex_decode(block.key, 2 * sizeof sha256, sha256))
+            continue;
+        const char *path = artifact_twin(r, &v->arena, store, v->repo_id, NULL, sha256);
+        const struct file_identity file =
+            path ? file_identify(&v->arena, v->type, path) : (struct file_identity){ 0 };
+        if (!file.package || !file.version)
+            continue;
+        block.key = arena_printf(&v->arena, "%s %s", file.package, file.version);
+        v->digests = arena_grow(&v->arena, v->digests, v->digest_count, sizeof *v->digests);
+        v->digests[v->digest_count++] = block;
+    }
+}
+
+static void catalog_digests_load(struct files_load *l)
+{
+    struct policy_view *v = l->view;
+    const char **stores = NULL;
+    unsigned store_count = 0;
+
+    blocks_of(l->reader, BLOCK_DIGEST, NULL, digest_add, l);
+    unsigned count = v->digest_count;
+    if (count)
+        alias_stores(l->reader, &v->arena, &stores, &store_count);
+    for (unsigned i = 0; i < store_count; i++)
+        stored_versions_add(v, l->reader, stores[i], count);
+}
+
 void policy_files_load(struct policy_view *v, struct meta_reader *r, const char *key, bool dates)
 {
     struct files_load l = { .view = v, .reader = r, .dates = dates && v->rule.enabled, .version = "" };
@@ -70,7 +107,7 @@ void policy_files_load(struct policy_view *v, struct meta_reader *r, const char 
     if (*key)
         l.digests = blocks_exist(r, BLOCK_DIGEST);
     else
-        blocks_of(r, BLOCK_DIGEST, NULL, digest_add, &l);
+        catalog_digests_load(&l);
     if (l.dates || l.digests)
         package_file_facts(r, v->repo_id, v->package, key, file_add, &l);
     if (v->date_count)
@@ -109,6 +146,15 @@ int64_t policy_stored_date(const struct policy_view *v, const char *version,
     return latest;
 }
 
+static const struct policy_block *block_find(const struct policy_view *v, const char *key, int64_t now_ms)
+{
+    for (unsigned i = policy_blocks_from(v->digests, v->digest_count, key);
+         i < v->digest_count && strcmp(v->digests[i].key, key) == 0; i++)
+        if (v->digests[i].until_ms > now_ms)
+            return &v->digests[i];
+    return NULL;
+}
+
 const struct policy_block *policy_digest_block(const struct policy_view *v, const char *version,
                                                const struct digest_values *listed, int64_t now_ms)
 {
@@ -116,13 +162,11 @@ const struct policy_block *policy_digest_block(const struct policy_view *v, cons
 
     if (v->digest_count && listed && listed->kinds & DIGEST_SHA256) {
         hex_encode(listed->sha256, sizeof listed->sha256, hex);
-        for (unsigned i = policy_blocks_from(v->digests, v->digest_count, hex);
-             i < v->digest_count && strcmp(v->digests[i].key, hex) == 0; i++)
-            if (v->digests[i].until_ms > now_ms)
-                return &v->digests[i];
-        return NULL;
+        return block_find(v, hex, now_ms);
     }
-    for (unsigned i = 0; *v->package && i < v->digest_count; i++)
+    if (!*v->package)
+        return listed ? block_find(v, version, now_ms) : NULL;
+    for (unsigned i = 0; i < v->digest_count; i++)
         if (v->digests[i].until_ms > now_ms && strcmp(v->digests[i].versions, version) == 0)
             return &v->digests[i];
     return NULL;
