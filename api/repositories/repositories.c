@@ -15,6 +15,7 @@
 #include "pantera/format.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/secret.h"
+#include "pantera/packages/suite.h"
 #include "pantera/registry/document.h"
 #include "api/advice.h"
 #include "api/config/addresses.h"
@@ -142,6 +143,7 @@ void repositories_get(struct http_request *req)
 static enum err public_keys_check(const struct format *format, const json_t *remotes, struct why *why)
 {
     const json_t *remote;
+    bool is_pem = format->suite && format->suite->has_pem_keys;
     struct why reason;
     size_t i;
 
@@ -149,7 +151,7 @@ static enum err public_keys_check(const struct format *format, const json_t *rem
         const char *keys = json_string_at(remote, "public_key");
         if (keys && !format->verifies_upstreams)
             return fail_input(why, "public_key", "'remotes[].public_key' has no effect for %s", format->name);
-        if (keys && openpgp_keys_check(keys, &reason) != OK)
+        if (keys && (is_pem ? rsa_keys_check(keys, &reason) : openpgp_keys_check(keys, &reason)) != OK)
             return fail_input(why, "public_key", "'remotes[].public_key': %s", reason.text);
     }
     return OK;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Indexes that describe a whole repository, are published as a set, and may be signed
- * (deb, rpm, conda, cran).
+ * (deb, rpm, conda, cran, apk).
  * What:      a suite is such a set: indexes, and root documents that contain the sizes and digests of the
  *            indexes. A format says which entries a release has in which indexes, and renders the root
  *            documents. The engine (package.h) calls it after each change of a package. Publishers get
@@ -56,6 +56,7 @@ void suite_document(struct suite_documents *d, const char *path, const char *con
 
 struct suite_kind { /* static const; the member `suite` of struct format */
     bool is_signed;
+    bool has_pem_keys; /* upstreams make plain RSA signatures instead of OpenPGP's */
     /* Says where a release is listed: calls suite_place and suite_need. */
     void (*place)(const struct release *r, const char *package, const json_t *config,
                   struct suite_places *ret);
@@ -181,6 +182,9 @@ struct suite_joint {                /* static const */
                       struct document_answer *answer, struct why *why);
     /* Replaces archive_unpack_input for an upstream's index that is more than a packed text. Optional. */
     void (*unpack)(struct input *in);
+    /* Checks the signature inside an upstream's index with its `public_key`, instead of OpenPGP. UPSTREAM,
+     * with a reason that begins with "it". Optional. */
+    enum err (*verify)(const struct document_source *index, struct why *why);
     /* Instead of `base`, if suite_download.path is where proxies store a file: its path at the remote. */
     const char *(*remote_path)(struct arena *a, const char *path);
 };

@@ -71,7 +71,8 @@ static bool public_key_add(struct cli *cli, json_t *remotes)
     const char *text = path && remotes ? source_text_read(&cli->arena, path, &size) : NULL;
     json_t *remote;
 
-    if (path && (!text || !strstr(text, "-----BEGIN PGP PUBLIC KEY"))) {
+    if (path &&
+        (!text || !(strstr(text, "-----BEGIN PGP PUBLIC KEY") || strstr(text, "-----BEGIN PUBLIC KEY")))) {
         cli_say("--remote-key requires --remote and a readable file with an armored public key. To convert a "
                 "binary keyring, run: gpg --no-default-keyring --keyring FILE --export --armor");
         return false;

@@ -119,6 +119,9 @@ enum err suite_blocks_compose(const struct document_request *q, const struct doc
     struct suite_blocks b;
 
     (void)count, (void)answer;
+    /* A single index may have been replaced since it was verified as the root. */
+    if (j->verify && suite_member_verify(j, sources, why) != OK)
+        return ERR_UPSTREAM;
     blocks_init(&b);
     suite_reader_open(&b.reader, j, sources, strchr(q->variant, ' ') + 1,
                       strncmp(q->variant, "packed ", strlen("packed ")) == 0);

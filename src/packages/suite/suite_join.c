@@ -414,7 +414,7 @@ static enum err join_all(struct join *j, const struct document_source *sources, 
 
     for (unsigned i = 0; i < j->count; i++)
         if ((e = suite_member_read(j->kind, &sources[i], j->q->path, wanted, a, &j->members[i], why)) ||
-            (e = suite_member_verify(&sources[i], why)))
+            (e = suite_member_verify(j->kind, &sources[i], why)))
             return member_failed(&j->members[i], e, why);
     if (j->kind->write)
         return join_single(j, why);

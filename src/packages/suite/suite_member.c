@@ -89,22 +89,23 @@ static bool needs_detached_signature(const struct document_source *root)
 unsigned suite_member_signature(const struct suite_joint *j, const struct document_source *root,
                                 const char *path, struct arena *a, struct document *ret)
 {
-    const char *signature_path = arena_printf(a, "%s%s", path, j->signature_suffix);
-
-    if (!needs_detached_signature(root))
+    if (j->verify || !needs_detached_signature(root))
         return 0;
+    const char *signature_path = arena_printf(a, "%s%s", path, j->signature_suffix);
     *ret = suite_signature_document(a, root, path, signature_path);
     ret->optional = true;
     return 1;
 }
 
-enum err suite_member_verify(const struct document_source *root, struct why *why)
+enum err suite_member_verify(const struct suite_joint *j, const struct document_source *root, struct why *why)
 {
     const struct document_source *last = root->part_count ? &root->parts[root->part_count - 1] : NULL;
     struct why reason = { "the upstream provides no signature for it" };
     enum err e = root->public_key ? ERR_UPSTREAM : OK;
 
-    if (root->public_key && !needs_detached_signature(root))
+    if (root->public_key && j->verify)
+        e = j->verify(root, &reason);
+    else if (root->public_key && !needs_detached_signature(root))
         e = openpgp_verify_clearsigned(root->public_key, root->data, root->size, &reason);
     else if (root->public_key && last && !last->is_absent)
         e = openpgp_verify_detached(root->public_key, root->data, root->size, last->data, last->size,

@@ -27,7 +27,8 @@ unsigned suite_member_documents(const struct suite_joint *j, const struct docume
 unsigned suite_member_signature(const struct suite_joint *j, const struct document_source *root,
                                 const char *path, struct arena *a, struct document *ret);
 /* UPSTREAM: the remote has a public key, and has not signed this root document with it. */
-enum err suite_member_verify(const struct document_source *root, struct why *why);
+enum err suite_member_verify(const struct suite_joint *j, const struct document_source *root,
+                             struct why *why);
 /* `root` has the parts that suite_member_documents named. After an error the member has no parts. */
 enum err suite_member_read(const struct suite_joint *j, const struct document_source *root, const char *path,
                            const char *wanted, struct arena *a, struct suite_member *ret, struct why *why);

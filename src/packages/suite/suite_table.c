@@ -87,11 +87,11 @@ unsigned suite_table_parts(const struct document_source *s, const struct documen
 }
 
 /* A stored entry can return to an index that we sign, so the remote's key must vouch for it. */
-static bool entries_are_trusted(const struct document_source *s, bool is_root)
+static bool entries_are_trusted(const struct suite_joint *j, const struct document_source *s, bool is_root)
 {
     struct why unused;
 
-    return !s->public_key || (is_root && suite_member_verify(s, &unused) == OK);
+    return !s->public_key || ((is_root || j->verify) && suite_member_verify(j, s, &unused) == OK);
 }
 
 static void entry_add(const struct suite_entry *e, struct table_writer *w)
@@ -143,7 +143,7 @@ enum err suite_table_compose(const struct document_request *q, const struct docu
         m ? suite_member_read(joint_of(q->kind), sources, q->path, q->variant, q->arena, m, why) : OK;
     struct table_writer w = { .records = ret,
                               .spool = q->spool,
-                              .keeps_entries = entries_are_trusted(sources, m != NULL) };
+                              .keeps_entries = entries_are_trusted(joint_of(q->kind), sources, m != NULL) };
 
     (void)count, (void)answer;
     buf_init(&w.slots, ret->limit);
