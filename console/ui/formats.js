@@ -11,6 +11,7 @@ import {circle, icon} from './icons.js';
  * @type {Record<string, [string, string, string]>}
  */
 const FORMATS = {
+  apk: ['Alpine', '#0d597f', 'M3 18 9.5 7.5 16 18M13 13l2.5-4L21 18M7 15l2.5 3'],
   cargo: ['Cargo', '#b45309', 'M5 5h14v14H5zM5 8.5h14M5 15.5h14M7 15.5l10-7'],
   conan: ['Conan', '#2b6cb0', 'M11 8.5a4.2 4.2 0 1 0 0 7M11 12h4M13 10v4M17.5 12h4M19.5 10v4'],
   conda: ['Conda', '#2f855a', 'M17.5 7.5C16 4 7 4 7 8.5s10 2.5 10 7-9.5 4.5-11 1M17.5 7.5l2 1'],

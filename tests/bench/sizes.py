@@ -5,6 +5,7 @@ import gzip
 import lzma
 import os
 
+import apk_kit
 import large_indexes
 from condas import package as conda_package
 from condas import zstd
@@ -134,6 +135,19 @@ def size_deb(node, up):
     upload(node, "/hosted/dists/stable/main/ours_1_all.deb", small_deb("ours", "1"))
     yield f"{name}, after an upload", measure(node, path)
     yield f"{name}, one more request", measure(node, path)
+
+
+def size_apk(node, up):
+    put_group(node, "apk", up)
+    for count in 20_000 // SHARE, 200_000 // SHARE:
+        text, index = "".join(map(large_indexes.apk_entry, range(count))), f"{count}/x86_64/{apk_kit.INDEX}"
+        up.files[index], up.files[f"{count}/x86_64/p0-1.0-r0.apk"] = apk_kit.index_of(text), b"0"
+        name = f"apk, {count} packages, {len(text) // 10**6} MB"
+        yield f"{name}, empty cache", measure(node, f"/group/{index}")
+        upload(node, f"/hosted/{count}/ours.apk", apk_kit.package("ours", "1-r0"))
+        yield f"{name}, after an upload", measure(node, f"/group/{index}")
+        yield f"{name}, one more request", measure(node, f"/group/{index}")
+        yield f"{name}, first download", measure(node, f"/group/{count}/x86_64/p0-1.0-r0.apk")
 
 
 def size_maven(node, _):

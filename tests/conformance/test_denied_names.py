@@ -10,7 +10,6 @@ from drivers import FORMATS
 from relays import Relay
 
 DEFAULT_CONDITION = "one node"
-SIGNED_BY_UPSTREAM = ("deb", "rpm")  # A proxy passes their catalogs on unchanged.
 SEARCHES = {
     "cargo": "api/v1/crates?q=",
     "conan": "v2/conans/search?q=",
@@ -80,7 +79,7 @@ def test_a_denied_name_comes_only_from_the_other_proxy(place, kind, relays):
     scene.deny_package()
     if kind.has_index:
         assert scene.versions(scene.group) == scene.versions(scene.private) != set()
-        assert kind.name in SIGNED_BY_UPSTREAM or scene.versions(scene.public) == set()
+        assert kind.passes_signature or scene.versions(scene.public) == set()
     assert scene.get(scene.group, "1.0.0").body == scene.real
     for repo in scene.group, scene.public:
         assert scene.get(repo, "1.9.0").status == 404

@@ -303,10 +303,10 @@ class World:
 
 
 def plain(version):
-    """Without go's "v" and rpm's release. The id of a commit has the version's bytes."""
+    """Without go's "v" and the revisions of rpm and apk. The id of a commit has the version's bytes."""
     if re.fullmatch("[0-9a-f]{40}", version):
         return bytes.fromhex(version).decode().strip()
-    return re.sub(r"^v|-1$", "", version)
+    return re.sub(r"^v|-1$|-r0$", "", version)
 
 
 def listed_versions(world, group):

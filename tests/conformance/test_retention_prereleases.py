@@ -12,7 +12,8 @@ DEFAULT_CONDITION = "one node"
 # Hugging Face's versions are commits, and in Conan keep_versions counts the revisions of one version.
 NUMBERED = [name for name, kind in KINDS.items()
             if kind.has_versions and kind.has_prereleases and name not in ("huggingface", "conan")]
-SUFFIXES = {"pypi": "rc{}", "conda": "rc{}", "gem": ".rc{}", "deb": "~rc{}", "rpm": "~rc{}"}
+SUFFIXES = {"pypi": "rc{}", "conda": "rc{}", "gem": ".rc{}", "deb": "~rc{}", "rpm": "~rc{}",
+            "apk": "_rc{}"}
 
 
 def selected(site, **rule):

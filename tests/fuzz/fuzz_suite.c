@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fuzz target: the root documents and indexes of an upstream for apt and dnf. Reading always advances, and
- * never leaves the text. */
+/* Fuzz target: the root documents and indexes of an upstream for apk, apt and dnf. Reading always advances,
+ * and never leaves the text. */
 #include <stdlib.h>
 #include <string.h>
 
+#include "src/formats/apk/apk.h"
 #include "src/formats/deb/deb.h"
 #include "src/formats/rpm/rpm.h"
 
@@ -36,6 +37,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char *text = strndup((const char *)data, size);
 
+    read_with(&apk_joint, "main/x86_64/APKINDEX.tar.gz", "main/x86_64", text);
     read_with(&deb_joint, "dists/x/InRelease", "main/binary-amd64", text);
     read_with(&rpm_joint, "repodata/repomd.xml", "primary", text);
     read_with(&rpm_joint, "repodata/repomd.xml", "group", text);

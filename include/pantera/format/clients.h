@@ -67,6 +67,7 @@ struct format_clients { /* static const; every member is optional, except `upstr
 
     /* --- security tools --- */
     const char *purl;           /* the type in a package URL */
+    const char *purl_alias;     /* another type that tools have written, and that people use */
     const char *purl_separator; /* between namespace and name; NULL: the namespace only names a vendor */
     /* Replaces the spellings of SBOM tools by those of the format; or NULL. */
     void (*purl_respell)(struct arena *a, struct purl *p);

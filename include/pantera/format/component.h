@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Parses a package that a user asks about, and normalizes it as the index of SBOM components does. Unlike a
- * block, it can be of an ecosystem for which Pantera has no format, as in "apk:xz@5.6.1". Any thread. */
+ * block, it can be of an ecosystem for which Pantera has no format, as in "alpm:xz@5.6.1". Any thread. */
 #ifndef PANTERA_FORMAT_COMPONENT_H
 #define PANTERA_FORMAT_COMPONENT_H
 

@@ -243,6 +243,27 @@ static void conda_facts(struct arena *a, const struct answer *index, json_t *fac
         set_add(facts, arena_printf(a, "file %s", name));
 }
 
+/* --- apk --- */
+
+static void apk_paths(struct arena *a, const json_t *entry, const char *path, json_t *paths)
+{
+    if (text_has_suffix(path, "/APKINDEX.tar.gz"))
+        set_add(paths, path);
+}
+
+/* The body is a tar, so it has NUL bytes. Every entry has its version after its name. */
+static void apk_facts(struct arena *a, const struct answer *index, json_t *facts)
+{
+    const char *package = "", *end = index->body + index->size;
+
+    for (const char *line = index->body; line < end; line += strcspn(line, "\n") + 1) {
+        if (strncmp(line, "P:", 2) == 0)
+            package = arena_strndup(a, line + 2, strcspn(line + 2, "\n"));
+        else if (strncmp(line, "V:", 2) == 0)
+            set_add(facts, arena_printf(a, "%s %.*s", package, (int)strcspn(line + 2, "\n"), line + 2));
+    }
+}
+
 /* --- comparing --- */
 
 static const struct index_reader readers[] = {
@@ -251,6 +272,7 @@ static const struct index_reader readers[] = {
     { "deb", deb_paths, deb_facts },       { "helm", helm_paths, helm_facts },
     { "go", go_paths, go_facts },          { "rpm", rpm_paths, rpm_facts },
     { "conda", conda_paths, conda_facts }, { "cran", cran_paths, cran_facts },
+    { "apk", apk_paths, apk_facts },
 };
 
 static const struct index_reader *reader_of(const json_t *entry)

@@ -206,7 +206,7 @@ json_t *plan_repository(struct migration *m, const char *from, const char *forei
                                name));
     if (kind == ENTRY_HOSTED && format->clients->no_copy)
         plan_leave(m, "content of repository", from, "%s", format->clients->no_copy);
-    if (kind == ENTRY_HOSTED && (strcmp(type, "deb") == 0 || strcmp(type, "rpm") == 0))
+    if (kind == ENTRY_HOSTED && patterns_match("apk deb rpm", type, 0))
         plan_leave(m, "signing key of repository", from,
                    "private keys cannot be read; give clients the new key, or import the old one");
     json_t *config =

@@ -17,6 +17,7 @@ static const struct {
     { "pypi", ".pypi/*.html .pypi/*.json simple simple/* *.whl.metadata" },
     { "deb", "dists/*Release* dists/*/Packages* dists/*/Contents-* dists/*/by-hash/* metadata/*" },
     { "rpm", "*repodata/repomd.xml* *repodata/*primary.* *repodata/*filelists.* *repodata/*other.*" },
+    { "apk", "*APKINDEX.tar.gz" },
     { "go", "*/@latest" },
     { "nuget", ".nuget*/* *.nuspec" },
     { "cargo", ".cargo/* .git/* config.json index/* *.json [123]/* [!/][!/]/[!/][!/]/*" },

@@ -21,6 +21,8 @@ const char *format_of_ecosystem(const char *purl, const char *osv)
         const struct format_clients *e = format_at(i)->clients;
         bool is_first_of_family =
             !format_at(i)->rules.family || strcmp(format_at(i)->rules.family, format_at(i)->name) == 0;
+        if (purl && e->purl_alias && strcmp(e->purl_alias, purl) == 0)
+            return format_at(i)->name;
         if (e->purl && is_first_of_family &&
             ((purl && strcmp(e->purl, purl) == 0) || (osv && *osv && e->osv && strcasecmp(e->osv, osv) == 0)))
             return format_at(i)->name;
@@ -49,14 +51,12 @@ const char *purl_decode(struct arena *a, const char *text)
 /* Other types are indexed too. The list only tells a question about a type from a typing error. */
 const char *purl_foreign_family(const char *type)
 {
-    static const char *const types[] = { "alpm",   "apk",       "bazel", "bitbucket", "bitnami",
-                                         "brew",   "cocoapods", "cpan",  "ebuild",    PURL_GENERIC,
-                                         "github", "hackage",   "julia", "luarocks",  "mlflow",
-                                         "nix",    "opam",      "otp",   "pear",      "qpkg",
-                                         "swid",   "swift",     "yocto" };
+    static const char *const types[] = { "alpm",      "bazel", "bitbucket", "bitnami",    "brew",
+                                         "cocoapods", "cpan",  "ebuild",    PURL_GENERIC, "github",
+                                         "hackage",   "julia", "luarocks",  "mlflow",     "nix",
+                                         "opam",      "otp",   "pear",      "qpkg",       "swid",
+                                         "swift",     "yocto" };
 
-    if (strcmp(type, "alpine") == 0) /* OSV's name, and that of older releases of syft */
-        return "apk";
     for (size_t i = 0; i < sizeof types / sizeof *types; i++)
         if (strcmp(types[i], type) == 0)
             return types[i];
@@ -84,7 +84,7 @@ static const char *namespace_separator(const char *type)
 {
     if (format_clients(type)->purl)
         return format_clients(type)->purl_separator;
-    return strcmp(type, "apk") == 0 || strcmp(type, "alpm") == 0 ? NULL : "/";
+    return strcmp(type, "alpm") == 0 ? NULL : "/";
 }
 
 static const char *name_read(struct arena *a, const char *type, const char *encoded)
@@ -160,7 +160,7 @@ void purl_respell(struct arena *a, struct purl *p)
 {
     const struct format_clients *clients = format_clients(p->type);
 
-    if (!clients->purl && !namespace_separator(p->type)) /* "apk:alpine/xz" */
+    if (!clients->purl && !namespace_separator(p->type)) /* "alpm:arch/xz" */
         p->name = path_file_name(p->name);
     if (clients->purl_respell)
         clients->purl_respell(a, p);

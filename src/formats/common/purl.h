@@ -9,7 +9,7 @@
 
 /* The decoded parts of a package URL. All but the first two can be NULL. */
 struct purl {
-    const char *type; /* a format, or a type that we do not serve, such as "apk" or PURL_GENERIC */
+    const char *type; /* a format, or a type that we do not serve, such as "alpm" or PURL_GENERIC */
     const char *name;
     const char *version, *epoch, *subpath;
     const char *longer_name; /* the name with the subpath, if that can be meant instead */

@@ -42,6 +42,7 @@ static json_t *values_of_repo(struct arena *a, const struct pull_place *place, c
     values_set(values, "suite", r->hosted ? setting(r->hosted->settings->suite, r->hosted->name) : NULL);
     values_set_condition(a, values, "signed", is_signed);
     values_set_condition(a, values, "unsigned", !is_signed);
+    values_set_condition(a, values, "hosts", r->hosted != NULL);
     values_set_condition(a, values, "proxies", r->has_proxy);
     values_set_condition(a, values, "uploads", !r->no_uploads);
     return values;

@@ -11,8 +11,8 @@
 static const struct {
     const char *tool, *families;
 } scanners[] = {
-    { "trivy", "apk bitnami cocoapods julia swift" },
-    { "grype", "alpm apk bitnami ebuild generic github swift" },
+    { "trivy", "bitnami cocoapods julia swift" },
+    { "grype", "alpm bitnami ebuild generic github swift" },
 };
 
 static bool words_have(struct arena *a, const char *words, const char *word)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The versions of packages that SBOMs list, but that belong to no format: Alpine's, Swift's, and so on. */
+/* The versions of packages that SBOMs list, but that belong to no format: Arch's, Swift's, and so on. */
 #ifndef META_NATURAL_ORDER_H
 #define META_NATURAL_ORDER_H
 

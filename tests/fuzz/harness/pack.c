@@ -13,6 +13,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/gzip.h"
+#include "src/formats/apk/apk.h"
 
 enum { DEPTH_MAX = 8, STEPS_MAX = 4 };
 #define PACKED_MAX MIB(1)
@@ -239,6 +240,32 @@ static void step_sha256(struct packing *p)
     (void)buf_puts(&p->out, hex);
 }
 
+/* Alpine's package: the first member is .PKGINFO, which gets the digest of a tar of the others. */
+static void step_apk(struct packing *p)
+{
+    struct buf tar, data, control;
+    unsigned char digest[32];
+    char hex[65];
+
+    if (!p->members)
+        return;
+    buf_init(&tar, p->out.limit);
+    buf_init(&data, p->out.limit);
+    buf_init(&control, p->out.limit);
+    archive_write(&tar, p->members->next, archive_write_set_format_gnutar, archive_write_add_filter_none);
+    (void)gzip_pack(tar.data, tar.length, &data);
+    sha256(data.data, data.length, digest);
+    hex_encode(digest, sizeof digest, hex);
+    (void)buf_printf(&control, "datahash = %s\n", hex);
+    (void)buf_add(&control, p->members->data, p->members->size);
+    apk_tar_wrap(&control, p->members->name);
+    (void)gzip_pack(control.data, control.length, &p->out);
+    (void)buf_add(&p->out, data.data, data.length);
+    buf_free(&control);
+    buf_free(&data);
+    buf_free(&tar);
+}
+
 /* --- the outline --- */
 
 static const struct step {
@@ -248,7 +275,7 @@ static const struct step {
     { "ar", step_ar },     { "base64", step_base64 }, { "bytes", step_bytes }, { "bzip2", step_bzip2 },
     { "form", step_form }, { "frames", step_frames }, { "gzip", step_gzip },   { "protobuf", step_protobuf },
     { "rpm", step_rpm },   { "sha256", step_sha256 }, { "tar", step_tar },     { "xz", step_xz },
-    { "zip", step_zip },   { "zstd", step_zstd },
+    { "zip", step_zip },   { "zstd", step_zstd },     { "apk", step_apk },
 };
 
 /* Makes `out` the content of the file. */

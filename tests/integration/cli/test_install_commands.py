@@ -14,7 +14,7 @@ from workstation import Workstation
 
 # The pages of gradle repositories show Maven's command.
 CLIENTS = {habits.format: name for name, habits in HABITS.items() if habits.has_page} | {"gradle": "maven"}
-NOT_RUN = {"hexpm", "pakx"}  # the tests have no source for mix and pakx
+NOT_RUN = {"apk", "hexpm", "pakx"}  # the tests have no source for apk, mix and pakx
 CHEAP = {("file", ""), ("npm", "")}
 CASES = [
     pytest.param(name, path, marks=() if (name, path) in CHEAP else pytest.mark.long)

@@ -16,7 +16,7 @@ from pantera import ROOT, figure_of
 
 PARTS = sorted(Path(ROOT).glob("src/formats/*/setup.toml"))
 TABLE = tomllib.loads("".join(part.read_text(encoding="utf-8") for part in PARTS))["client"]
-NOT_RUN = {"mix", "pakx"}  # the tests have no source for these programs
+NOT_RUN = {"apk", "mix", "pakx"}  # the tests have no source for these programs
 
 
 @pytest.fixture(name="site", scope="module")

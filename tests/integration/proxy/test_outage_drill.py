@@ -5,8 +5,8 @@ A real client installs through a group of a hosted repository and two proxies: t
 package, and `public` has it. Every copy expires at once. For each outage the nodes restart, so that no
 circuit breaker hides it, and a new workstation must get the same bytes from another node.
 
-All formats share one cluster, except for two whose clients insist on TLS. The tests have no pakx program, so
-its driver stands in."""
+All formats share one cluster, except for two whose clients insist on TLS. The tests have no apk or pakx
+program, so their drivers stand in."""
 import contextlib
 import shutil
 import sqlite3
@@ -25,7 +25,7 @@ from relays import WEB_PAGE, Relay
 CLIENTS = {
     "quick": ["skopeo"],
     "http": ["curl", "npm", "pip", "maven", "gradle", "skopeo", "cargo", "helm", "dotnet", "gem", "composer",
-             "apt", "dnf", "micromamba", "r", "conan", "hf", "rebar3", "dart", "ansible", "pakx"],
+             "apt", "dnf", "micromamba", "r", "conan", "hf", "rebar3", "dart", "ansible", "pakx", "apk"],
     "https": ["go", "terraform"],
 }
 UPSTREAMS = ("vendor", "public")
@@ -103,7 +103,7 @@ class Drill:
     def repositories_make(self, build):
         def save(admin, role, suffix="", **keys):
             keys |= {} if role == "group" else {"storage": "default"}
-            keys |= {"signature": "own"} if suffix == "-proxy" and build.kind.name in ("deb", "rpm") else {}
+            keys |= {"signature": "own"} if suffix == "-proxy" and build.kind.passes_signature else {}
             name = f"{build.client}-{role}"
             admin.must("PUT", f"/repositories/{name}", {"repo": {"type": build.kind.name + suffix, **keys}})
             return name

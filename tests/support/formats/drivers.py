@@ -71,6 +71,8 @@ class Format:
     notices_new_bytes = True  # with index_has_digests: a fresh index tells a proxy that its copy is outdated
     is_recognizable = True # the test of a remote can verify a hosted repository by an index with a fixed name
     client_reads_index = True  # the real client reads the list of versions when it installs
+    passes_signature = False  # by default, a proxy passes on the upstream's signed catalog unchanged
+    replaces_versions = False  # upstreams routinely replace versions, so a proxy recalls those that it has
     is_migrated = True     # `pantera migrate` copies the content of hosted repositories
 
     @property
@@ -560,6 +562,7 @@ class Deb(Format):
     packages = ("lib", "libx++6.1-dev", "0ad")
     dated_by, reads_names, catalogs = "header", False, ("dists/{hosted}/InRelease",)
     index_is_catalog, replaces_versions = True, True
+    passes_signature = True
 
     def index(self, client, repo, package):
         signed = client.repo("GET", f"/{repo}/dists/stable/InRelease")
@@ -599,6 +602,7 @@ class Rpm(Format):
     foreign_texts = (b"ab\xff\xfecd", b"a\x01\x0cbcd")
     reads_names, catalogs = False, ("repodata/repomd.xml",)
     index_is_catalog, replaces_versions = True, True
+    passes_signature = True
 
     def index(self, client, repo, package):
         return client.repo("GET", f"/{repo}/repodata/repomd.xml")

@@ -151,3 +151,15 @@ def cran_entry(n):
         f"License: MIT + file LICENSE\nMD5sum: {_digest(n, 'md5')}\nNeedsCompilation: no\n"
         f"Published: {published}\n\n"
     )
+
+
+def apk_entry(n):
+    """About 400 bytes. Alpine's community repository has some 20,000 entries for each architecture."""
+    checksum = base64.b64encode(bytes.fromhex(_digest(n, "sha1"))).decode()
+    needs = " ".join(f"so:{name}.so.{n % 9}" for name in _dependencies(n, 6))
+    return (
+        f"C:Q1{checksum}\nP:p{n}\nV:1.{n % 40}-r0\nA:x86_64\nS:{len(str(n))}\nI:{n * 4096}\n"
+        f"T:package number {n} of a large repository\nU:https://p{n // 3}.example/\nL:MIT\no:p{n // 3}\n"
+        f"m:Team {n % 900} <team{n % 900}@lists.example>\nt:{_released(n)}\nc:{_digest(-n // 3, 'sha1')}\n"
+        f"D:{needs}\np:cmd:p{n}=1.{n % 40}-r0\n\n"
+    )

@@ -3,7 +3,7 @@
 COMPRESSED_FROM = 1024
 COMPRESSED = "pantera_documents_compressed_total"
 BARE_LISTS = {"go", "docker", "nuget", "conan", "terraform", "maven", "gradle"}  # little more than versions
-NOT_TEXT = {"file", "deb", "rpm", "hexpm"}  # no index, or one that the format compresses itself
+NOT_TEXT = {"file", "apk", "deb", "rpm", "hexpm"}  # no index, or one that the format compresses itself
 
 
 def publish_old_versions(kind, client, repo, package):

@@ -15,6 +15,7 @@ static const struct {
     const char *type, *path, *package, *version;
     enum file_kind kind;
 } rows[] = {
+    { "apk", "lib-2d/1.0-r1/v3.22/main/x86_64/lib-2d-1.0-r1.apk", "lib-2d", "1.0-r1", FILE_CODE },
     { "cargo", "lib/1.0.0/Lib-1.0.0.crate", "lib", "1.0.0", FILE_CODE },
     { "conan", "z/1.3/_/_/ab/package/cd/ef/conan_package.tgz", "z/1.3/_/_", "ab", FILE_CODE },
     { "cran", "lib/1.0-2/src/contrib/lib_1.0-2.tar.gz", "lib", "1.0-2", FILE_CODE },

@@ -203,7 +203,7 @@ static void foreign_versions_have_a_natural_order(void **state)
                                           "1.2_rc1", "1.2_rc1-r3", "1.2_rc10",    "1.2",    "1.2-r0",
                                           "1.2-r9",  "1.2-r10",    "1.2_git2024", "1.2_p1", "1.2a",
                                           "1.2p",    "1.2r-r0",    "1.2.1",       "1.10",   "1:0.1" };
-    const struct meta_format *rules = package_rules(&arena, "apk", "a");
+    const struct meta_format *rules = package_rules(&arena, "alpm", "a");
 
     for (size_t i = 0; i < sizeof rising / sizeof *rising; i++)
         for (size_t k = 0; k < i; k++)

@@ -15,6 +15,8 @@ static int sign(int n)
 static void versions_rise(void **state)
 {
     static const char *const lists[][16] = {
+        { "apk", "1.09", "1.2_alpha", "1.2_rc1", "1.2_rc10", "1.2", "1.2-r9", "=1.2-r09", "1.2-r10",
+          "1.2~af-r0", "1.2_git1", "1.2_p1", "1.2a", "1.2.0", "1.10" },
         { "cargo", "1.0.0-alpha", "1.0.0-alpha.1", "1.0.0-beta", "1.0.0", "=1.0.0+build", "=1", "1.0.10",
           "2.0.0" },
         { "conda", "0.4", "=0.4.0", "0.4.1.rc", "=0.4.1.RC", "0.4.1", "0.5a1", "0.5b3", "0.5", "0.9.6",
