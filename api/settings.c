@@ -7,6 +7,7 @@
 
 #include "api/internal.h"
 #include "api/settings.h"
+#include "pantera/auth/account.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"

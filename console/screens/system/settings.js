@@ -10,7 +10,12 @@ import {card} from '../../ui/parts.js';
 
 /** Section → key → the type of its field. @type {Record<string, Record<string, string>>} */
 const SECTIONS = {
-  jwt: {access_token_expiry_seconds: 'number', refresh_token_expiry_seconds: 'number'},
+  jwt: {
+    access_token_expiry_seconds: 'number',
+    refresh_token_expiry_seconds: 'number',
+    api_token_max_expiry_days: 'number',
+    allow_permanent_tokens: 'switch'
+  },
   password: {min_length: 'number'},
   http_client: {
     connection_timeout: 'number',

@@ -20,6 +20,8 @@ MUST_USE enum err account_change_check(struct http_request *req, const char *op,
 /* FORBIDDEN if one of the roles, an array of names, grants more than the caller has. BAD_REQUEST. */
 enum err roles_covered(struct http_request *req, const json_t *roles, struct why *why);
 
+enum { API_TOKEN_MAX_DAYS = 90 }; /* the default */
+
 /* How long tokens live: the setting "auth_settings", otherwise the configuration. NOT_CURRENT. */
 struct token_policy {
     int64_t access_s, refresh_s, api_max_days;

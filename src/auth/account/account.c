@@ -72,10 +72,15 @@ static void entrance_issue(struct http_request *req)
     enum err e = token_policy_now(req, &policy, &why);
     int64_t days = s->asked.days;
     if (!e && days > policy.api_max_days)
-        e = fail(&why, ERR_BAD_REQUEST, "a token's lifetime cannot exceed %lld days",
+        e = fail(&why, ERR_BAD_REQUEST,
+                 "a token's lifetime cannot exceed %lld days. An administrator can raise the limit with "
+                 "`pantera settings set jwt api_token_max_expiry_days=DAYS`",
                  (long long)policy.api_max_days);
     if (!e && days == DAYS_FOR_EVER && !policy.permanent)
-        e = fail(&why, ERR_BAD_REQUEST, "tokens without an expiry date are not allowed on this server");
+        e = fail(
+            &why, ERR_BAD_REQUEST,
+            "tokens without an expiry date are not allowed on this server. An administrator can allow them "
+            "with `pantera settings set jwt allow_permanent_tokens=true`");
     if (e) {
         entrance_end(req, e, &why);
         return;

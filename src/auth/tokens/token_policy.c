@@ -20,7 +20,7 @@ enum err token_policy_now(struct http_request *req, struct token_policy *ret, st
     *ret = (struct token_policy){
         .access_s = c->access_token_expiry_s > 0 ? c->access_token_expiry_s : 3600,
         .refresh_s = c->refresh_token_expiry_s > 0 ? c->refresh_token_expiry_s : 604800,
-        .api_max_days = 90,
+        .api_max_days = API_TOKEN_MAX_DAYS,
         .permanent = false,
     };
     policy_int(setting, "access_token_expiry_seconds", &ret->access_s);
