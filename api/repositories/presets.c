@@ -8,11 +8,42 @@
 #include "api/repositories/repositories.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/format/clients.h"
 #include "pantera/meta/repositories/preset.h"
+
+json_t *presets_built_in(void)
+{
+    json_t *rows = json_array();
+    const struct format *format;
+
+    for (size_t i = 0; (format = format_at(i)); i++)
+        for (const struct upstream_preset *p = format->clients->presets; p && p->name; p++)
+            json_array_append_new(rows,
+                                  json_pack("{s:s, s:s, s:s, s:s}", "name", p->name, "format", format->name,
+                                            "url", p->url, "description", p->description));
+    return rows;
+}
+
+json_t *preset_find(struct http_request *req, const char *name, const char *format)
+{
+    json_t *saved = json_in(&req->arena, preset_get(worker_of(req)->reader, name)), *found = NULL, *row;
+    size_t i;
+
+    if (saved)
+        return saved;
+    json_t *rows = json_in(&req->arena, presets_built_in());
+    json_array_foreach (rows, i, row) /* Maven and Gradle share their presets. */
+        if (strcmp(json_get_text(row, "name"), name) == 0 &&
+            (!found || strcmp(json_get_text(row, "format"), format) == 0))
+            found = row;
+    return found;
+}
 
 void presets_list(struct http_request *req)
 {
-    reply_json(req, 200, json_pack("{s:o}", "presets", preset_list(worker_of(req)->reader)));
+    reply_json(req, 200,
+               json_pack("{s:o, s:o}", "presets", preset_list(worker_of(req)->reader), "built_in",
+                         presets_built_in()));
 }
 
 void presets_get(struct http_request *req)
@@ -22,6 +53,9 @@ void presets_get(struct http_request *req)
 
     if (preset)
         reply_json(req, 200, preset);
+    else if (preset_find(req, req->params[0], ""))
+        reply_fail_text(req, ERR_NOT_FOUND, "the preset '%.100s' is built in; `pantera preset list` shows it",
+                        req->params[0]);
     else
         reply_refuse(req, fail(&why, ERR_NOT_FOUND, "preset '%.100s' not found", req->params[0]), &why);
 }

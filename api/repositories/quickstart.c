@@ -47,7 +47,8 @@ void quickstart_get(struct http_request *req)
                                                  json_string_value(suggested)));
     }
     reply_json(req, 200,
-               json_pack("{s:o, s:o}", "formats", formats, "presets", preset_list(worker_of(req)->reader)));
+               json_pack("{s:o, s:o, s:o}", "formats", formats, "presets",
+                         preset_list(worker_of(req)->reader), "built_in", presets_built_in()));
 }
 
 /* --- reading the request --- */
@@ -70,7 +71,7 @@ static enum err names_check(struct http_request *req, const struct quickstart *q
 
 static enum err preset_read(struct http_request *req, struct quickstart *q, const char *name, struct why *why)
 {
-    const json_t *preset = json_in(&req->arena, preset_get(worker_of(req)->reader, name));
+    const json_t *preset = preset_find(req, name, q->format->name);
 
     if (q->remotes)
         return fail_input(why, "remotes", "specify either 'remotes' or 'preset', not both");

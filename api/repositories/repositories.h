@@ -17,6 +17,13 @@ struct format;
 enum err api_format_of(struct arena *a, const json_t *body, const struct format **ret, struct why *why);
 /* Removes the members that the caller may not read from a group's configuration. */
 void members_show(const struct principal *p, json_t *repo);
+/* access.c: adds a role's first `users`, and its `user_count`, to `item`. */
+void role_users_add(struct http_request *req, json_t *item, const char *role);
+
+/* presets.c: the presets that the formats declare, as a new array. */
+json_t *presets_built_in(void);
+/* The saved preset with this name, or else a built-in one, preferably for `format`; the arena's. Or NULL. */
+json_t *preset_find(struct http_request *req, const char *name, const char *format);
 
 /* Checks {"repo": ...} by the rules of its format, and gives its values their usual spelling. */
 enum err repository_body_check(struct arena *a, const json_t *body, const char **ret_type, struct why *why);

@@ -9,7 +9,7 @@ import {repositoryApi} from './frame.js';
 import {manualOf} from './manual.js';
 import {membersWidget} from './members.js';
 import {allRepositories, mayCreate} from './overview.js';
-import {remotesWidget} from './remotes.js';
+import {presetsFor, remotesWidget} from './remotes.js';
 import {retentionWidget} from './retention.js';
 
 /** The first pattern that fits a field's name decides its section. */
@@ -61,13 +61,13 @@ async function storageNames(repository) {
 /** @type {(type: string, repository: string|undefined, reader: Reader) => Promise<Record<string, object>>} */
 async function additions(type, repository, reader) {
   const format = formatOf(type);
-  const [storages, all, saved] = await Promise.all([
+  const [storages, all, offered] = await Promise.all([
     reader.may('api_alias_permissions', 'read') ? storageNames(repository) : [],
     kindOf(type) === 'group' ? allRepositories(reader) : [],
-    kindOf(type) === 'proxy' && !repository && mayCreate(reader) ? get('/presets') : {presets: []},
+    kindOf(type) === 'proxy' && !repository && mayCreate(reader) ? get('/quickstart') : null,
   ]);
   const candidates = all.filter((r) => familyOf(r.type) === familyOf(type) && r.name !== repository);
-  const presets = saved.presets.filter((/** @type {Json} */ preset) => preset.format === format);
+  const presets = offered ? presetsFor(format, offered) : [];
   return {
     description: {hint: ''},
     storage: storages.length ? {type: 'word', values: storages} : {type: 'text'},

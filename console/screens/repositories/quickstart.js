@@ -12,7 +12,7 @@ import {formatBadge, KIND_ICONS} from '../../ui/formats.js';
 import {icon} from '../../ui/icons.js';
 import {card} from '../../ui/parts.js';
 
-import {remotesWidget} from './remotes.js';
+import {presetsFor, remotesWidget} from './remotes.js';
 import {formatTiles} from './tiles.js';
 
 /** @param {string} name of the group */
@@ -48,13 +48,12 @@ async function presetCard(presets, formats, reader) {
   return card({title: t('presets'), actions: action(t('new preset'), add)}, rows(items, t('none.presets')));
 }
 
-/** @type {(about: Json, presets: Json[], replaces: Element|null, reader: Reader) => HTMLElement} */
-function quickstartForm(
-    {format, name, upstream_command: command, suggested_url: suggested}, presets, replaces, reader) {
-  const own = presets.filter((preset) => preset.format === format);
+/** @type {(about: Json, offered: Json, replaces: Element|null, reader: Reader) => HTMLElement} */
+function quickstartForm({format, name, upstream_command: command}, offered, replaces, reader) {
+  const presets = presetsFor(format, offered);
   const hint = command ? [t('upstream command'), ' ', copyField(command)] : t('about upstream');
   const fields = [
-    {name: 'remotes', widget: remotesWidget, single: true, format, presets: own, hint},
+    {name: 'remotes', widget: remotesWidget, single: true, format, presets, hint},
     {name: 'name', type: 'text', required: true, hint: t('about name')},
     {name: 'force', type: 'switch', default: false},
   ];
@@ -64,7 +63,7 @@ function quickstartForm(
     await reader.go(`${repositoryUrl(made.group)}/setup`);
     tell(made.created.length ? t('created', {names: made.created.join(', ')}) : t('nothing created'));
   }
-  const remotes = [{url: own[0]?.url ?? suggested}];
+  const remotes = [{url: presets.find((preset) => !preset.isBuiltIn)?.url}];
   return form({
     manual: 'docs/guide/repositories.md#quick-start',
     fields,
@@ -77,7 +76,8 @@ function quickstartForm(
 
 /** @type {ScreenMaker} */
 export async function quickstart(_, query, reader) {
-  const {formats, presets} = await get('/quickstart');
+  const offered = await get('/quickstart');
+  const {formats, presets} = offered;
   /** @type {string[]} */
   const names = formats.map((/** @type {Json} */ f) => f.format);
   const planned = h('ul', {class: 'rows plan'});
@@ -87,7 +87,7 @@ export async function quickstart(_, query, reader) {
   /** @param {string} format */
   function choose(format) {
     const about = formats[names.indexOf(format)];
-    place.replaceChildren(quickstartForm(about, presets, place.querySelector('form'), reader));
+    place.replaceChildren(quickstartForm(about, offered, place.querySelector('form'), reader));
     if (place.isConnected) history.replaceState(null, '', `?format=${format}`);
     showPlan();
   }

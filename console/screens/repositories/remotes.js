@@ -46,7 +46,7 @@ function upstream(field, remote, remove) {
         t('test'));
   input.addEventListener('input', () => result.replaceChildren());
   const presets =
-      (field.presets ?? []).map((/** @type {Json} */ preset) => action([icon('cloud'), preset.name], () => {
+      (field.presets ?? []).map((/** @type {Json} */ preset) => action([icon('cloud'), preset.label], () => {
                                   input.value = preset.url;
                                   result.replaceChildren();
                                 }));
@@ -57,6 +57,24 @@ function upstream(field, remote, remove) {
         !field.single && action(icon('trash'), remove, {kind: 'quiet', name: t('remove upstream')})),
       result, rest.elements);
   return {element, read};
+}
+
+/**
+ * The upstreams to offer for a format: saved presets, the registry that the node's own client uses, and
+ * built-in presets. `offered` is the response of GET /quickstart.
+ * @type {(format: string, offered: Json) => {label: string, url: string, isBuiltIn?: boolean}[]}
+ */
+export function presetsFor(format, {formats, presets, built_in: builtIn = []}) {
+  const fits = (/** @type {Json} */ row) => row.format === format;
+  const found = formats.find(fits)?.suggested_url;
+  const isOverridden = (/** @type {Json} */ row) =>
+      presets.some((/** @type {Json} */ p) => p.name === row.name);
+  return [
+    ...presets.filter(fits).map((/** @type {Json} */ {name, url}) => ({label: name, url})),
+    ...(found ? [{label: new URL(found).host, url: found}] : []),
+    ...builtIn.filter((/** @type {Json} */ row) => fits(row) && !isOverridden(row))
+        .map((/** @type {Json} */ {description, url}) => ({label: description, url, isBuiltIn: true})),
+  ];
 }
 
 /**

@@ -59,6 +59,10 @@ struct contents_source {  /* all names are patterns of fnmatch(3) */
     bool joined;     /* the manifest consists of all matching members in the uppermost folder */
 };
 
+struct upstream_preset {
+    const char *name, *url, *description;
+};
+
 struct format_clients { /* static const; every member is optional, except `upstream` */
     /* --- names, as package_split gives them (format_name_check) --- */
     const char *name_always; /* a POSIX extended regular expression that every name fits */
@@ -102,6 +106,7 @@ struct format_clients { /* static const; every member is optional, except `upstr
     const char *upstream_command;
     /* Replaces it at the start of a node, if it is slow or needs the network. May be NULL. */
     const char *quick_upstream_command;
+    const struct upstream_preset *presets; /* well-known registries, up to a row without a name; or NULL */
     /* A protocol without a fixed index names a package of the public registry, and `may_lack_indexes`. */
     struct upstream_layout upstream;
 

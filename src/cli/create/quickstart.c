@@ -22,16 +22,21 @@ static bool proxy_exists(struct cli *cli, const char *name)
     return status == 200;
 }
 
-static void presets_suggest(struct cli *cli, const char *format)
+static void upstreams_suggest(struct cli *cli, const char *format)
 {
     int status;
-    const json_t *answer = json_in(&cli->arena, cli_call(cli, "GET", "/presets", NULL, &status)), *preset;
+    json_t *answer = json_in(&cli->arena, cli_call(cli, "GET", "/quickstart", NULL, &status)), *row;
+    json_t *presets = json_object_get(answer, "presets");
     size_t i;
 
-    json_array_foreach (json_object_get(answer, "presets"), i, preset)
-        if (strcmp(json_get_text(preset, "format"), format) == 0)
-            cli_say("or use --preset '%s' for %s", json_get_text(preset, "name"),
-                    json_get_text(preset, "url"));
+    json_array_foreach (json_object_get(answer, "formats"), i, row)
+        if (strcmp(json_get_text(row, "format"), format) == 0 && json_string_at(row, "suggested_url"))
+            cli_say_tamed("The server's own client uses %s", json_get_text(row, "suggested_url"));
+    json_array_extend(presets, json_object_get(answer, "built_in"));
+    json_array_foreach (presets, i, row)
+        if (strcmp(json_get_text(row, "format"), format) == 0)
+            cli_say_tamed("or use --preset '%s' for %s", json_get_text(row, "name"),
+                          json_get_text(row, "url"));
 }
 
 /* Adds the upstream that the local client uses. False: there is none; the error was printed. */
@@ -57,7 +62,7 @@ static bool upstream_find(struct cli *cli, const struct format *known, json_t *b
     else if (command)
         cli_say("Could not find your client's registry, because `%s` did not print a URL.", command);
     cli_say("Specify the upstream with --remote URL.");
-    presets_suggest(cli, known->name);
+    upstreams_suggest(cli, known->name);
     return false;
 }
 
@@ -148,8 +153,15 @@ int cli_preset_list(struct cli *cli, int argc, char **argv)
 {
     static const char *const columns[] = { "NAME:name", "FORMAT:format", "URL:url", "DESCRIPTION:description",
                                            NULL };
+    int code;
+    const json_t *answer = json_in(&cli->arena, cli_must(cli, "GET", "/presets", NULL, &code));
+    json_t *rows = json_object_get(answer, "presets");
 
-    return cli_get(cli, "/presets", "presets", columns);
+    if (!rows)
+        return code;
+    if (!cli->json) /* Scripts expect the presets that they can change. */
+        json_array_extend(rows, json_object_get(answer, "built_in"));
+    return cli_show(cli, json_incref(rows), columns);
 }
 
 int cli_preset_put(struct cli *cli, int argc, char **argv)

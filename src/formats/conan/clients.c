@@ -138,7 +138,13 @@ static void from_recipe(struct package_contents *c, char *text, const char *key)
     }
 }
 
+static const struct upstream_preset presets[] = {
+    { "conan-center", "https://center2.conan.io", "ConanCenter" },
+    { 0 },
+};
+
 const struct format_clients conan_clients = {
+    .presets = presets,
     .name_always = "^[^/]+((/[^/]+){3}){0,2}$",
     .name_seldom = NAME_WITH_VERSION,
     .index_path = "v2/conans/{name}/revisions",

@@ -45,7 +45,13 @@ static const char *deb_foreign_path(struct http_request *req, const struct repo 
                         arena_printf(&req->arena, "%s_%s_%s", package, version, rest));
 }
 
+static const struct upstream_preset presets[] = {
+    { "ubuntu", "https://archive.ubuntu.com/ubuntu", "Ubuntu" },
+    { 0 },
+};
+
 const struct format_clients deb_clients = {
+    .presets = presets,
     .name_always = NAME_ONE_SEGMENT,
     .name_seldom = "_[0-9]",
     .suffixes = { ".deb", ".udeb", ".dsc" },

@@ -75,7 +75,18 @@ static const char *image_pull(struct arena *a, const json_t *image, const char *
     return arena_printf(a, is_chart ? "helm pull%s oci://" REFERENCE : "oras pull%s " REFERENCE, option);
 }
 
+static const struct upstream_preset presets[] = {
+    { "docker-hub", "https://registry-1.docker.io", "Docker Hub" },
+    { "github", "https://ghcr.io", "GitHub Container Registry" },
+    { "quay", "https://quay.io", "Quay" },
+    { "kubernetes", "https://registry.k8s.io", "Kubernetes" },
+    { "microsoft", "https://mcr.microsoft.com", "Microsoft Artifact Registry" },
+    { "amazon-ecr-public", "https://public.ecr.aws", "Amazon ECR Public" },
+    { 0 },
+};
+
 const struct format_clients docker_clients = {
+    .presets = presets,
     .name_seldom = "^[^/]+\\.[a-z]+/",
     .images = oci_images,
     .is_part = is_part,

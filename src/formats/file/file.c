@@ -177,7 +177,15 @@ static enum err file_validate(const struct response *r, struct why *why)
     return ERR_UNAVAILABLE; /* A plain file can have any content, such as one part of a split archive. */
 }
 
+static const struct upstream_preset presets[] = {
+    { "nodejs", "https://nodejs.org/dist", "Node.js downloads" },
+    { "gradle-distributions", "https://services.gradle.org/distributions", "Gradle downloads" },
+    { "rustup", "https://static.rust-lang.org", "Rust toolchains" },
+    { 0 },
+};
+
 const struct format_clients file_clients = {
+    .presets = presets,
     .purl = "generic",
     .purl_separator = "/",
     .pull = "curl --netrc-optional -fOL {file_url}\nwget {file_url}",

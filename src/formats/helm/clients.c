@@ -18,7 +18,15 @@ static struct written helm_split(struct arena *a, const char *text)
 
 const struct notation helm_notation = { NODE_SEMVER, .name_example = "nginx@1.3.0", .split = helm_split };
 
+static const struct upstream_preset presets[] = {
+    { "prometheus-charts", "https://prometheus-community.github.io/helm-charts",
+      "Prometheus community charts" },
+    { "jetstack-charts", "https://charts.jetstack.io", "cert-manager's charts" },
+    { 0 },
+};
+
 const struct format_clients helm_clients = {
+    .presets = presets,
     .name_always = NAME_ONE_SEGMENT,
     .name_seldom = NAME_WITH_VERSION,
     .index_path = "index.yaml",

@@ -464,7 +464,13 @@ static void from_terms(struct package_contents *c, char *text, const char *key)
             contents_fact_json(c, json_string_value(json_array_get(one, 0)), json_array_get(one, 1));
 }
 
+static const struct upstream_preset presets[] = {
+    { "hex", "https://repo.hex.pm", "Hex" },
+    { 0 },
+};
+
 const struct format_clients hexpm_clients = {
+    .presets = presets,
     .name_always = "^[^/.]+$",
     .index_path = "packages/{name}",
     .contents = { { "*.tar", NULL, "metadata.config", from_terms, .key = "requirements" },

@@ -143,12 +143,20 @@ static const char *folders(struct arena *a, const char *name)
 #define MAVEN_SETTINGS_COMMAND                                                                               \
     "tr -d '\\r\\n' <\"$HOME/.m2/settings.xml\" | sed 's/<!--/\\n&/g; s/-->/&\\n/g' | grep -v '^<!--' | "    \
     "grep -o '<url>[^<]*'"
+static const struct upstream_preset presets[] = {
+    { "google-maven", "https://dl.google.com/dl/android/maven2", "Google's Maven repository" },
+    { "gradle-plugins", "https://plugins.gradle.org/m2", "Gradle Plugin Portal" },
+    { "jitpack", "https://jitpack.io", "JitPack" },
+    { "clojars", "https://repo.clojars.org", "Clojars" },
+    { 0 },
+};
+
 #define MAVEN_CLIENTS                                                                                        \
     .has_folder_readers = true, .name_always = "^[^/]+[.:][^/]+$",                                           \
     .name_seldom = ":[0-9]+\\.[0-9]|" NAME_WITH_VERSION, .suffixes = { ".jar", ".war", ".aar", ".pom" },     \
     .index_path = "{name}/maven-metadata.xml", .index_name = folders,                                        \
     .contents = { { "*.pom", NULL, NULL, from_xml, .key = NULL } }, .purl = "maven", .osv = "Maven",         \
-    .purl_separator = ":",                                                                                   \
+    .purl_separator = ":", .presets = presets,                                                               \
     .pull = "mvn dependency:get -Dartifact={group}:{name}:{version} "                                        \
             "-DremoteRepositories={id}::default::{repo_url}",                                                \
     .upstream_command = MAVEN_COMMAND, .quick_upstream_command = MAVEN_SETTINGS_COMMAND,                     \

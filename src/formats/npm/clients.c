@@ -29,7 +29,13 @@ static void manifest_read(struct package_contents *c, char *text, const char *ke
     contents_from_json(c, text, "peerDependencies");
 }
 
+static const struct upstream_preset presets[] = {
+    { "jsr", "https://npm.jsr.io", "JSR" },
+    { 0 },
+};
+
 const struct format_clients npm_clients = {
+    .presets = presets,
     .name_always = "^(@[^/]+/)?[^/]+$",
     .name_seldom = NAME_WITH_VERSION,
     .contents = { { "*.tgz", NULL, "package.json", manifest_read, .key = "dependencies" } },

@@ -137,7 +137,7 @@ static void npm_handle(struct http_request *req, const struct repo *repo, const 
         if (!forbidden(req, repo, REPO_READ))
             reply_fail_text(req, ERR_NOT_FOUND,
                             "staged publishing is not supported; publish to a staging repository, and then "
-                            "run 'pantera package move'");
+                            "run 'pantera package promote'");
         return;
     case NPM_ATTESTATIONS:
         if (req->method & ~(HTTP_M_GET | HTTP_M_HEAD))

@@ -112,7 +112,13 @@ static const char *pypi_foreign_path(struct http_request *req, const struct repo
     return arena_printf(a, "%s/%s/%s", pypi_name_normal(a, name), version, file);
 }
 
+static const struct upstream_preset presets[] = {
+    { "pytorch-cpu", "https://download.pytorch.org/whl/cpu", "PyTorch for CPUs" },
+    { 0 },
+};
+
 const struct format_clients pypi_clients = {
+    .presets = presets,
     .name_always = NAME_ONE_SEGMENT,
     .name_seldom = NAME_WITH_VERSION,
     .suffixes = { ".whl", ".egg" },

@@ -70,7 +70,14 @@ static void from_configuration(struct package_contents *c, char *text, const cha
     }
 }
 
+static const struct upstream_preset presets[] = {
+    { "terraform", "https://registry.terraform.io", "Terraform Registry" },
+    { "opentofu", "https://registry.opentofu.org", "OpenTofu Registry" },
+    { 0 },
+};
+
 const struct format_clients terraform_clients = {
+    .presets = presets,
     .name_always = "^(providers|modules/[^/]+)/[^/.]+/[^/.]+$",
     .index_path = "v1/{name}/versions",
     .contents = { { "modules/*", NULL, "*.tf", from_configuration, NULL, .joined = true } },
