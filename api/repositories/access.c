@@ -5,6 +5,7 @@
 
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
+#include "api/repositories/repositories.h"
 #include "pantera/auth/access.h"
 #include "pantera/base/json.h"
 #include "pantera/format/view.h"
@@ -61,7 +62,7 @@ static json_t *groups_read(struct http_request *req, const struct role *role, co
     return through;
 }
 
-static void users_add(struct http_request *req, json_t *item, const char *role)
+void role_users_add(struct http_request *req, json_t *item, const char *role)
 {
     json_t *names = json_array();
     struct user *users;
@@ -93,7 +94,7 @@ static json_t *role_describe(struct http_request *req, const struct role *role, 
     json_t *item = json_pack("{s:s, s:O, s:O, s:b}", "name", role->name, "actions", actions, "groups",
                              through, "everybody", strcmp(role->name, ROLE_ANONYMOUS) == 0);
     if (may(principal_of(req), PERM_USER_READ))
-        users_add(req, item, role->name);
+        role_users_add(req, item, role->name);
     return item;
 }
 

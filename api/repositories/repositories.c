@@ -403,11 +403,13 @@ static enum err rename_check(struct http_request *req, const char *name, const c
 
 static void name_uses_warn(struct http_request *req, const char *name, const char *consequence)
 {
-    struct name_uses uses = name_uses_count(worker_of(req)->reader, name, clock_wall_ms());
+    struct name_uses uses = name_uses_find(worker_of(req)->reader, &req->arena, name, clock_wall_ms());
+    size_t roles = json_array_size(uses.roles), trust_rules = json_array_size(uses.trust_rules),
+           tokens = json_array_size(uses.tokens);
 
-    if (uses.roles || uses.trust_rules || uses.tokens)
-        reply_warn(req, "permissions on '%s' %s (roles: %u, trust rules: %u, limited tokens: %u)", name,
-                   consequence, uses.roles, uses.trust_rules, uses.tokens);
+    if (roles || trust_rules || tokens)
+        reply_warn(req, "permissions on '%s' %s (roles: %zu, trust rules: %zu, limited tokens: %zu)", name,
+                   consequence, roles, trust_rules, tokens);
 }
 
 static void renamed(struct http_request *req, json_t *result)

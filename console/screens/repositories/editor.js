@@ -13,6 +13,7 @@ import {deletionHeaders, offerUndo} from '../deletions/undo.js';
 
 import {fieldsOf} from './fields.js';
 import {repositoryApi, repositoryScreen} from './frame.js';
+import {renameDialog} from './rename.js';
 import {formatTiles, kindTiles} from './tiles.js';
 
 /** @type {ScreenMaker} */
@@ -65,12 +66,7 @@ function management(name, repo, readOnly, reader) {
       {title: t('make read-only'), manual: 'docs/guide/repositories.md#read-only-mode'},
       [{name: 'reason', type: 'text'}],
       (/** @type {Json} */ value) => reader.send('PUT', `${api}/read-only`, value), t('make read-only'));
-  const rename = () => formDialog(
-      {title: t('rename'), manual: 'docs/guide/roles.md#renaming-a-repository'},
-      [{name: 'new_name', type: 'text', required: true}], async (/** @type {Json} */ value) => {
-        await call('PUT', `${api}/move`, value);
-        await reader.go(`${repositoryUrl(value.new_name)}/settings`);
-      }, t('rename'));
+  const rename = () => renameDialog(name, reader);
   const ask = async () => `${t('deletion.ask', {name})} ${await keepingText(repo, reader, 'repository')}`;
   const remove = async () => {
     const headers = deletionHeaders();

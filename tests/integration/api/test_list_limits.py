@@ -147,7 +147,8 @@ WITHOUT_LIMITS = {
         panguard_mitre_heatmap""",
     "it returns all items in one response": """
         config_objects_list cooldown_overview_get advisory_sources_get rate_limits_get periodic_list
-        backups_list repositories_members repository_types_list quickstart_get presets_list old_server_get
+        backups_list repositories_members repositories_move_preview
+        repository_types_list quickstart_get presets_list old_server_get
         read_only_get signing_keys_list scans_due_get storages_list repo_storages_list trust_rules_list
         webhooks_list auth_providers_get providers_list denia_members_list denia_registries_list
         hosting_services_list hosting_domains_list hosting_deployments_list hosting_jobs_list

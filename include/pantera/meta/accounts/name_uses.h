@@ -7,10 +7,12 @@
 
 #include "pantera/meta.h"
 
+/* Arrays, which belong to the arena. */
 struct name_uses {
-    unsigned roles, trust_rules, tokens; /* tokens: valid limited ones, without those of jobs */
+    json_t *roles, *trust_rules; /* [{"name"}] */
+    json_t *tokens;              /* [{"user", "id", "label"}]: valid limited ones, without those of jobs */
 };
-struct name_uses name_uses_count(struct meta_reader *r, const char *name, int64_t now_ms);
+struct name_uses name_uses_find(struct meta_reader *r, struct arena *a, const char *name, int64_t now_ms);
 /* True if the audit log has a repository of this name that was renamed or deleted. The registries of
  * `except_project`, which may be NULL, do not count. */
 bool name_was_given_up(struct meta_reader *r, const char *name, const char *except_project);
