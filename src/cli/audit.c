@@ -20,11 +20,13 @@ static bool token_is_unknown(struct cli *cli, const char *id)
 
 int cli_audit_list(struct cli *cli, int argc, char **argv)
 {
-    static const char *const names[] = { "actor",   "action",  "resource", "resource_type", "repository",
-                                         "package", "version", "page",     "size",          NULL };
+    static const char *const names[] = {
+        "actor", "action", "resource", "resource-type=resource_type", "repo=repository", "package", "version",
+        "page",  "size",   NULL
+    };
     int code;
     int64_t from = 0, to = 0;
-    if (!cli_option_time(cli, "from", &from) || !cli_option_time(cli, "to", &to))
+    if (!cli_option_time(cli, "since", &from) || !cli_option_time(cli, "until", &to))
         return CLI_USAGE;
     const char *path = arena_printf(&cli->arena, "/audit?from=%lld&to=%lld", (long long)from, (long long)to);
     const char *token_id = cli_option(cli, "token-id");

@@ -11,7 +11,7 @@
 #include "src/cli/config/differences.h"
 
 static const struct watched_object {
-    const char *noun, *verbs[5];
+    const char *noun, *verbs[6];
     const char *path;     /* {1} and {2} are the command's arguments */
     const char *field;    /* the part of the response to compare; NULL: all of it */
     const char *name_key; /* if that part is a list: the key whose value is the first argument */
@@ -20,7 +20,7 @@ static const struct watched_object {
     { "preset", { "put" }, .path = "/presets/{1}" },
     { "file", { "properties" }, "/repositories/{1}/properties?path={2}", .field = "properties" },
     { "user", { "roles", "enable", "disable" }, .path = "/users/{1}" },
-    { "role", { "put", "enable", "disable" }, .path = "/roles/{1}" },
+    { "role", { "put", "grant", "revoke", "enable", "disable" }, .path = "/roles/{1}" },
     { "service", { "put" }, .path = "/service-accounts/{1}" },
     { "trust", { "put" }, .path = "/trust-rules/{1}" },
     { "webhook", { "put", "enable", "disable" }, .path = "/webhooks/{1}" },

@@ -73,9 +73,9 @@ json_t *cli_option_list(const struct cli *cli, const char *name);
 /* Adds the values of the option `add` to a list of names, and removes those of `remove`. Returns NULL, or the
  * first name to remove that is not in the list. */
 const char *cli_list_edit(const struct cli *cli, json_t *list, const char *add, const char *remove);
-/* --days: a number of days, or a duration like 2w. Leaves *ret_days if the option is missing. False: the
- * error was printed. */
-bool cli_option_days(const struct cli *cli, json_int_t *ret_days);
+/* A token's --expires in days, or 0 for never. Leaves *ret_days if the option is missing. False: the error
+ * was printed. */
+bool cli_option_days(struct cli *cli, json_int_t *ret_days);
 /* RFC 3339, also with a blank for the T, without seconds, and without an offset, which means UTC. */
 bool cli_time_parse(struct arena *a, const char *text, int64_t *ret_ms);
 /* A date, a time, or a duration before now. Leaves *ret_ms if the option is missing or empty. False: the
@@ -90,7 +90,9 @@ bool cli_confirm_deletions(struct cli *cli, const char *warning);
 /* The JSON object in a file as editors save it, or in standard input for "-"; the arena's. NULL: the error
  * was printed. */
 json_t *cli_file_object(struct cli *cli, const char *path);
-/* The text of such a file, converted if it is in UTF-16; the arena's. Prints nothing. */
+/* settings.c: the object in --file, changed by KEY=VALUE words; the arena's. NULL: the error was printed. */
+json_t *cli_values_read(struct cli *cli, int argc, char **argv);
+/* The text of a file, converted if it is in UTF-16; the arena's. Prints nothing. */
 enum err cli_file_text(struct cli *cli, const char *path, const char **ret, struct why *why);
 
 /* --- requests: http.c --- */
@@ -102,8 +104,9 @@ struct cli_request {
     const char *headers[CLI_HEADERS]; /* more headers, as "Name: value"; any of them may be NULL */
     const char *text;                 /* the body, which is JSON, or NULL */
     FILE *from, *to;                  /* a file to send as the body; a file for the body of a 200. Or NULL */
-    bool quiet;                       /* the caller prints `warnings`, not cli_send */
-    bool precedes_change;             /* a GET whose path must be as exact as that of a change */
+    void (*on_sent)(struct cli_request *r, size_t bytes); /* after each piece of `from`; or NULL */
+    bool quiet;                                           /* the caller prints `warnings`, not cli_send */
+    bool precedes_change; /* a GET whose path must be as exact as that of a change */
     /* out; all are the arena's */
     int status;                  /* 0: there was no response, and the error was printed */
     const char *location, *etag; /* these headers, or NULL */
@@ -131,7 +134,8 @@ void cli_page_say(const json_t *page); /* tells which page this is, unless it is
 const char *cli_escape(struct cli *cli, const char *segment); /* for a path or a query */
 /* "/COLLECTION/NAME" and `rest`, with the name escaped. */
 const char *cli_path(struct cli *cli, const char *collection, const char *name, const char *rest);
-/* Adds the given options among `names` to the path: "/path?q=...&type=...". `names` ends with NULL. */
+/* Adds the given options among `names` to the path: "/path?page=...&type=...". `names` ends with NULL. If the
+ * parameter has another name than the option, write "OPTION=PARAMETER". */
 const char *cli_query(struct cli *cli, const char *path, const char *const names[]);
 void cli_say(const char *fmt, ...) PRINTF_LIKE(1, 2); /* to standard error, after "pantera: " */
 
@@ -168,7 +172,7 @@ void cli_print_line(const char *text); /* tamed; NULL: nothing */
 /* One tamed line for people. With --json, it goes to standard error. */
 void cli_tell(const struct cli *cli, const char *fmt, ...) PRINTF_LIKE(2, 3);
 void cli_say_tamed(const char *fmt, ...) PRINTF_LIKE(1, 2); /* cli_say for other people's texts */
-/* Confirms a change, but only at a terminal. Most commands have a row in usage/confirmations.c instead. */
+/* Confirms a change on standard error. Most commands have a row in usage/confirmations.c instead. */
 void cli_done(const struct cli *cli, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Prints a table. Columns are "TITLE:member", ended by NULL. Joins arrays with commas; uses cli_tame. */
 void cli_table(const json_t *rows, const char *const columns[]);

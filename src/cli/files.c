@@ -7,6 +7,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "src/cli/bulk_delete.h"
 #include "src/cli/release.h"
 
 /* `endpoint` ends where `value` belongs: "/tree?path=". */
@@ -276,6 +277,8 @@ static int version_change(struct cli *cli, char **argv, const char *method, cons
 
 int cli_package_delete(struct cli *cli, int argc, char **argv)
 {
+    if (strcmp(argv[2], "*") == 0 && !release_is_pattern(argv[1]))
+        return package_delete_whole(cli, argv[0], argv[1]);
     if (release_is_pattern(argv[1]) || cli_option(cli, "dry-run"))
         return release_delete(cli, argv);
     const char *package = path_of(cli, argv[0], "/packages/", argv[1]);
@@ -325,8 +328,17 @@ int cli_file_list(struct cli *cli, int argc, char **argv)
 
 int cli_file_delete(struct cli *cli, int argc, char **argv)
 {
-    return cli_do(cli, "DELETE", path_of(cli, argv[0], "/artifacts", ""),
-                  json_pack("{s:s}", "path", argv[1]));
+    if (cli_option(cli, "recursive"))
+        return folder_delete(cli, argv[0], argv[1]);
+    int status, code = cli_do(cli, "DELETE", path_of(cli, argv[0], "/artifacts", ""),
+                              json_pack("{s:s}", "path", argv[1]));
+    if (code == CLI_NOT_FOUND) {
+        json_t *listing = cli_call(cli, "GET", path_of(cli, argv[0], "/tree?path=", argv[1]), NULL, &status);
+        if (json_array_size(json_object_get(listing, "items")) > 0)
+            cli_say("'%s' is a folder; to delete it with everything in it, add --recursive", argv[1]);
+        json_decref(listing);
+    }
+    return code;
 }
 
 /* Takes `order`. */
@@ -372,7 +384,7 @@ int cli_package_copy(struct cli *cli, int argc, char **argv)
     return version_send(cli, argv, false);
 }
 
-int cli_package_move(struct cli *cli, int argc, char **argv)
+int cli_package_promote(struct cli *cli, int argc, char **argv)
 {
     return version_send(cli, argv, true);
 }
@@ -431,26 +443,6 @@ static int file_error(const char *name)
 {
     cli_say("%s: %s", name, strerror(errno));
     return CLI_USAGE;
-}
-
-int cli_file_upload(struct cli *cli, int argc, char **argv)
-{
-    const char *path = argc > 2 ? argv[2] : "";
-    struct stat st;
-    if (!*path || path[strlen(path) - 1] == '/')
-        path = arena_printf(&cli->arena, "%s%s", path, basename(argv[1]));
-    if (stat(argv[1], &st) == 0 && S_ISDIR(st.st_mode)) {
-        cli_say("%s is a folder; use `pantera import` to upload folders", argv[1]);
-        return CLI_USAGE;
-    }
-    struct cli_request r = { .method = "PUT",
-                             .path = path_of(cli, argv[0], "/artifact?path=", path),
-                             .from = strcmp(argv[1], "-") == 0 ? stdin : fopen(argv[1], "re") };
-    if (!r.from)
-        return file_error(argv[1]);
-    int code = cli_transfer(cli, r);
-    fclose(r.from);
-    return code;
 }
 
 /* A regular file gets its name only when it is complete. Devices, pipes and links are written directly. */

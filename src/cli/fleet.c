@@ -33,7 +33,7 @@ static void agents_print(struct cli *cli, json_t *agents)
 int cli_agent_list(struct cli *cli, int argc, char **argv)
 {
     int code;
-    const char *path = cli_query(cli, "/agents", (const char *const[]){ "q", "page", "size", NULL });
+    const char *path = cli_query(cli, "/agents", (const char *const[]){ "search=q", "page", "size", NULL });
     json_t *agents = json_in(&cli->arena, cli_pages(cli, path, &code));
 
     if (agents && cli->json)
@@ -52,7 +52,7 @@ int cli_agent_show(struct cli *cli, int argc, char **argv)
     if (!agent)
         return code;
     const char *path = cli_query(cli, cli_path(cli, "agents", argv[0], "/workloads"),
-                                 (const char *const[]){ "q", "page", "size", NULL });
+                                 (const char *const[]){ "search=q", "page", "size", NULL });
     json_t *workloads = json_in(a, cli_pages(cli, path, &code));
     if (!workloads)
         return code;

@@ -46,9 +46,11 @@ static void read_headers(struct exchange *exchange)
 
 static size_t read_body(struct client_request *r, void *ret, size_t size, bool *ret_later)
 {
-    FILE *from = container_of(r, struct call, exchange.request)->asked->from;
-    size_t n = fread(ret, 1, size, from);
-    if (ferror(from)) /* or the server would store a part as the whole file */
+    struct cli_request *asked = container_of(r, struct call, exchange.request)->asked;
+    size_t n = fread(ret, 1, size, asked->from);
+    if (asked->on_sent)
+        asked->on_sent(asked, n);
+    if (ferror(asked->from)) /* or the server would store a part as the whole file */
         client_cancel(r);
     return n;
 }
@@ -262,9 +264,11 @@ const char *cli_query(struct cli *cli, const char *path, const char *const names
 
     strbuf_puts(&url, path);
     for (; *names; names++) {
-        const char *value = cli_option(cli, *names);
+        char *parameter = arena_strdup(&cli->arena, *names);
+        const char *option = strsep(&parameter, "="), *value = cli_option(cli, option);
         if (value)
-            strbuf_printf(&url, "%c%s=%s", strchr(url.text, '?') ? '&' : '?', *names, cli_escape(cli, value));
+            strbuf_printf(&url, "%c%s=%s", strchr(url.text, '?') ? '&' : '?', parameter ? parameter : option,
+                          cli_escape(cli, value));
     }
     return url.text;
 }

@@ -29,24 +29,30 @@ const char *cli_list_edit(const struct cli *cli, json_t *list, const char *add, 
     return NULL;
 }
 
-bool cli_option_days(const struct cli *cli, json_int_t *ret_days)
+bool cli_option_days(struct cli *cli, json_int_t *ret_days)
 {
-    const char *text = cli_option(cli, "days");
+    const char *text = cli_option(cli, "expires");
     struct why why;
     int64_t ms;
 
     if (!text)
         return true;
-    if (*text && strlen(text) <= 9 && !text[strspn(text, "0123456789")]) {
-        *ret_days = strtoll(text, NULL, 10);
+    if (strcmp(text, "never") == 0 || (strlen(text) <= 9 && !text[strspn(text, "0123456789")])) {
+        *ret_days = strtoll(text, NULL, 10); /* 0 for "never" */
         return true;
     }
-    if (typed_duration_check("--days", text, DAY, (int64_t)DAYS_MAX * DAY, &ms, &why)) {
-        cli_say("%s. A plain number means days, and 0 means forever", why.text);
+    if (cli_time_parse(&cli->arena, text, &ms)) {
+        *ret_days = (ms - clock_wall_ms()) / DAY; /* never longer than asked */
+        if (*ret_days < 1)
+            cli_say("--expires must be at least one day from now");
+        return *ret_days >= 1;
+    }
+    if (typed_duration_check("--expires", text, DAY, (int64_t)DAYS_MAX * DAY, &ms, &why)) {
+        cli_say("%s. You can also give a number of days, a date, or never", why.text);
         return false;
     }
     if (ms % DAY)
-        cli_say("'--days' must be a whole number of days, such as 30, 2w or 1y");
+        cli_say("'--expires' must be a whole number of days, such as 30d, 2w or 1y");
     *ret_days = ms / DAY;
     return ms % DAY == 0;
 }

@@ -39,7 +39,7 @@ static void urls_add(struct cli *cli, json_t *rows)
 int cli_repo_list(struct cli *cli, int argc, char **argv)
 {
     int code;
-    static const char *const names[] = { "q", "type", "page", "size", NULL };
+    static const char *const names[] = { "search=q", "type", "page", "size", NULL };
     json_t *rows = cli_pages(cli, cli_query(cli, "/repositories", names), &code);
     if (!rows)
         return code;
@@ -85,12 +85,6 @@ int cli_repo_delete(struct cli *cli, int argc, char **argv)
                                               : CLI_FAILED;
 }
 
-int cli_repo_move(struct cli *cli, int argc, char **argv)
-{
-    return cli_do(cli, "PUT", arena_printf(&cli->arena, "%s/move", path_of(cli, argv[0])),
-                  json_pack("{s:s}", "new_name", argv[1]));
-}
-
 int cli_repo_offline(struct cli *cli, int argc, char **argv)
 {
     return cli_do(cli, "PATCH", path_of(cli, argv[0]), json_pack("{s:{s:b}}", "repo", "offline", true));
@@ -101,8 +95,9 @@ int cli_repo_online(struct cli *cli, int argc, char **argv)
     return cli_do(cli, "PATCH", path_of(cli, argv[0]), json_pack("{s:{s:n}}", "repo", "offline"));
 }
 
-/* A search finds an image's manifest, and only the package's page knows the size with layers. */
-static void image_sizes_fetch(struct cli *cli, const json_t *hits)
+/* A search finds an image's manifest, and only the package's page knows the size with layers. People know an
+ * image by its name and tag, not by the manifest's path. */
+static void images_describe(struct cli *cli, const json_t *hits)
 {
     struct arena *a = &cli->arena;
     int status = 200;
@@ -121,6 +116,9 @@ static void image_sizes_fetch(struct cli *cli, const json_t *hits)
         json_t *size = json_object_get(json_array_get(json_object_get(page, "versions"), 0), "size");
         if (size)
             json_object_set(hit, "size", size);
+        if (cli_at_terminal(cli))
+            json_object_set_new(hit, "artifact_path",
+                                json_sprintf("%s%c%s", name, strchr(version, ':') ? '@' : ':', version));
         json_decref(page);
     }
 }
@@ -129,7 +127,7 @@ int cli_search(struct cli *cli, int argc, char **argv)
 {
     int code;
     struct strbuf q = strbuf_in(&cli->arena);
-    static const char *const names[] = { "page", "size", NULL };
+    static const char *const names[] = { "repo", "page", "size", NULL };
     for (int i = 0; i < argc; i++)
         strbuf_printf(&q, "%s%s", i ? " " : "", argv[i]);
     const char *path = arena_printf(&cli->arena, "/search?q=%s", cli_escape(cli, q.text));
@@ -142,7 +140,7 @@ int cli_search(struct cli *cli, int argc, char **argv)
         cli_print_json(found);
     } else {
         json_t *items = json_object_get(found, "items");
-        image_sizes_fetch(cli, items);
+        images_describe(cli, items);
         cli_table(items,
                   (const char *const[]){ "REPOSITORY:repo_name", "TYPE:repo_type", "PATH:artifact_path",
                                          "VERSION:version", "SIZE:size", "DESCRIPTION:description", NULL });

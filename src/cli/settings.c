@@ -20,8 +20,7 @@ static json_t *assignment_read(struct cli *cli, const char *word)
     return json_pack("{s:o}", key, value);
 }
 
-/* The object in --file, changed by the words; the arena's. NULL: the error was printed. */
-static json_t *values_read(struct cli *cli, int argc, char **argv)
+json_t *cli_values_read(struct cli *cli, int argc, char **argv)
 {
     const char *file = cli_option(cli, "file");
     json_t *values = file ? cli_file_object(cli, file) : json_in(&cli->arena, json_object());
@@ -41,7 +40,7 @@ static json_t *values_read(struct cli *cli, int argc, char **argv)
 
 static int values_put(struct cli *cli, const char *path, int argc, char **argv)
 {
-    json_t *values = values_read(cli, argc, argv);
+    json_t *values = cli_values_read(cli, argc, argv);
     return values ? cli_do(cli, "PUT", path, json_incref(values)) : CLI_USAGE;
 }
 
@@ -247,7 +246,7 @@ int cli_provider_list(struct cli *cli, int argc, char **argv)
 
 int cli_provider_add(struct cli *cli, int argc, char **argv)
 {
-    json_t *config = values_read(cli, argc - 1, argv + 1);
+    json_t *config = cli_values_read(cli, argc - 1, argv + 1);
     return config ? cli_do(cli, "POST", "/auth-providers",
                            json_pack("{s:s, s:O}", "type", argv[0], "config", config))
                   : CLI_USAGE;
@@ -256,7 +255,7 @@ int cli_provider_add(struct cli *cli, int argc, char **argv)
 /* The API replaces the whole configuration, and keeps a secret that it gets back masked. */
 int cli_provider_set(struct cli *cli, int argc, char **argv)
 {
-    json_t *config = values_read(cli, argc - 1, argv + 1), *provider;
+    json_t *config = cli_values_read(cli, argc - 1, argv + 1), *provider;
     int code = CLI_USAGE;
     size_t i;
     json_t *all = config ? json_in(&cli->arena, cli_must(cli, "GET", "/auth-providers", NULL, &code)) : NULL;
@@ -288,7 +287,7 @@ int cli_provider_test(struct cli *cli, int argc, char **argv)
     const char *name = cli_option(cli, "name"), *password = NULL;
     json_t *config = NULL;
     int code = CLI_USAGE;
-    if ((argc > 1 || cli_option(cli, "file")) && (!(config = values_read(cli, argc - 1, argv + 1)) ||
+    if ((argc > 1 || cli_option(cli, "file")) && (!(config = cli_values_read(cli, argc - 1, argv + 1)) ||
                                                   !(config = provider_draft(cli, argv[0], config, &code))))
         return code;
     if (cli_option(cli, "with-password") &&

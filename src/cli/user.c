@@ -12,7 +12,7 @@
 int cli_user_list(struct cli *cli, int argc, char **argv)
 {
     int code;
-    static const char *const names[] = { "q", "sort", "sort_dir", "page", "size", NULL };
+    static const char *const names[] = { "search=q", "sort", "sort-dir=sort_dir", "page", "size", NULL };
     json_t *rows = cli_pages(cli, cli_query(cli, "/users", names), &code);
     return rows ? cli_show(cli, rows,
                            (const char *const[]){ "NAME:name", "TYPE:type", "EMAIL:email", "ENABLED:enabled",
@@ -154,7 +154,7 @@ int cli_user_passwd(struct cli *cli, int argc, char **argv)
 int cli_role_list(struct cli *cli, int argc, char **argv)
 {
     int code;
-    static const char *const names[] = { "q", "page", "size", NULL };
+    static const char *const names[] = { "search=q", "page", "size", NULL };
     json_t *rows = cli_pages(cli, cli_query(cli, "/roles", names), &code);
     return rows ? cli_show(cli, rows,
                            (const char *const[]){ "NAME:name", "PERMISSIONS:permissions", "ENABLED:enabled",
@@ -195,6 +195,18 @@ static bool grant_add(struct cli *cli, json_t *permissions, const char *word)
     return json_is_array(actions);
 }
 
+/* False: the error was printed. */
+static bool grants_read(struct cli *cli, json_t *permissions, int count, char **words)
+{
+    for (int i = 0; i < count; i++)
+        if (!grant_add(cli, permissions, words[i])) {
+            cli_say("'%s' must have the form REPOSITORY=ACTION,... or REPOSITORY/PATTERN=ACTION,...",
+                    words[i]);
+            return false;
+        }
+    return true;
+}
+
 int cli_role_put(struct cli *cli, int argc, char **argv)
 {
     const char *file = cli_option(cli, "file");
@@ -204,13 +216,71 @@ int cli_role_put(struct cli *cli, int argc, char **argv)
         return CLI_USAGE;
     cli->lenient = file != NULL;
     json_t *permissions = json_object_get(body, "permissions");
-    for (int i = 1; i < argc; i++)
-        if (!grant_add(cli, permissions ? permissions : body, argv[i])) {
-            cli_say("'%s' must have the form REPOSITORY=ACTION,... or REPOSITORY/PATTERN=ACTION,...",
-                    argv[i]);
+    if (!grants_read(cli, permissions ? permissions : body, argc - 1, argv + 1))
+        return CLI_USAGE;
+    return cli_do(cli, "PUT", role_path(cli, argv[0]), json_incref(body));
+}
+
+/* False: `actions` lacks one that is to be removed; the error was printed. */
+static bool actions_edit(json_t *actions, const json_t *changed, bool is_added, const char *what)
+{
+    json_t *action;
+    size_t i;
+
+    json_array_foreach (changed, i, action) {
+        size_t at = 0;
+        while (at < json_array_size(actions) && !json_equal(json_array_get(actions, at), action))
+            at++;
+        if (is_added && at == json_array_size(actions))
+            json_array_append(actions, action);
+        if (!is_added && json_array_remove(actions, at) != 0) {
+            cli_say("the role does not have %s=%s; nothing was changed", what, json_string_value(action));
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The API replaces all permissions, so If-Match protects a change that somebody else makes meanwhile. */
+static int role_edit(struct cli *cli, int argc, char **argv, bool is_added)
+{
+    struct arena *a = &cli->arena;
+    json_t *changes = json_in(a, json_object()), *changed;
+    const char *what;
+
+    if (!grants_read(cli, changes, argc - 1, argv + 1))
+        return CLI_USAGE;
+    struct cli_request get = { .method = "GET", .path = role_path(cli, argv[0]), .precedes_change = true };
+    json_t *role = json_in(a, cli_send(cli, &get)), *permissions = json_object_get(role, "permissions");
+    int code = cli_report(cli, &get, role);
+    if (code != CLI_OK)
+        return code;
+    json_object_foreach (changes, what, changed) {
+        if (!json_object_get(permissions, what))
+            json_object_set_new(permissions, what, json_array());
+        if (!json_is_array(json_object_get(permissions, what))) {
+            cli_say("'%s' is not a list of actions in this role; change it with `pantera role put --file`",
+                    what);
             return CLI_USAGE;
         }
-    return cli_do(cli, "PUT", role_path(cli, argv[0]), json_incref(body));
+        if (!actions_edit(json_object_get(permissions, what), changed, is_added, what))
+            return CLI_FAILED;
+        if (json_array_size(json_object_get(permissions, what)) == 0)
+            json_object_del(permissions, what);
+    }
+    struct cli_request put = { .method = "PUT", .path = get.path, .text = json_text(a, json_incref(role)) };
+    put.headers[0] = get.etag ? arena_printf(a, "If-Match: %s", get.etag) : NULL;
+    return cli_transfer(cli, put);
+}
+
+int cli_role_grant(struct cli *cli, int argc, char **argv)
+{
+    return role_edit(cli, argc, argv, true);
+}
+
+int cli_role_revoke(struct cli *cli, int argc, char **argv)
+{
+    return role_edit(cli, argc, argv, false);
 }
 
 int cli_role_delete(struct cli *cli, int argc, char **argv)

@@ -38,7 +38,7 @@ static bool dir_next(struct import_source *source, struct import_item *ret)
             cli_say("%s: %s", e->fts_path, strerror(e->fts_errno));
             source->failed++;
         } else if (e->fts_info == FTS_SL || e->fts_info == FTS_SLNONE) {
-            import_skip(source, e->fts_path, "it is a symbolic link, and the import does not follow links");
+            import_skip(source, e->fts_path, "it is a symbolic link, and links are not followed");
         } else if (e->fts_info == FTS_DEFAULT || e->fts_info == FTS_DC) {
             import_skip(source, e->fts_path, "it is not a regular file");
         } else if (is_content(e)) {

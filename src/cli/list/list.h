@@ -21,6 +21,7 @@ struct package_list {
     bool has_versions; /* in any line */
     bool is_ambiguous; /* a problem casts doubt on the lines that were read */
     bool lacks_format; /* in any line */
+    bool is_quiet;     /* problems are only counted */
 };
 
 /* A command takes either one package as its word, or a list. False: the error was printed. */

@@ -188,7 +188,8 @@ void package_list_problem(struct package_list *list, unsigned line, const char *
     char *text = arena_strdup(&list->cli->arena, message);
 
     cli_tame(text);
-    cli_say("%s, line %u: %s", list->path, line, text);
+    if (!list->is_quiet)
+        cli_say("%s, line %u: %s", list->path, line, text);
     list->problems++;
 }
 
@@ -330,7 +331,7 @@ static void heading_skip(struct package_list *list, unsigned number, const char 
 
     if (fnmatch("*[0-9].[0-9]*", line, 0) == 0)
         package_list_problem(list, number, message);
-    else
+    else if (!list->is_quiet)
         cli_say("%s, line %u: %s", list->path, number, message);
 }
 
@@ -400,6 +401,17 @@ bool package_list_options_fit(const struct cli *cli, int argc)
     return fits;
 }
 
+static bool is_named_like_a_lock_file(const char *path)
+{
+    static const char *const patterns[] = { "*.lock",       "*.lockfile",   "*[-.]lock.*",
+                                            "pylock*.toml", "*shrinkwrap*", "go.sum" };
+
+    for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
+        if (fnmatch(patterns[i], basename(path), 0) == 0)
+            return true;
+    return false;
+}
+
 int package_list_read(struct cli *cli, struct package_list *ret)
 {
     const char *text;
@@ -410,7 +422,15 @@ int package_list_read(struct cli *cli, struct package_list *ret)
         cli_say("%s: %s", ret->path, why.text);
         return CLI_USAGE;
     }
+    ret->is_quiet = is_named_like_a_lock_file(ret->path); /* Some of them are plain lists. */
     lines_read(ret, text_tidy(&cli->arena, text));
+    if (ret->is_quiet && ret->problems) {
+        cli_say("%s looks like a lock file, which --from cannot read. List one FORMAT:PACKAGE@VERSION per "
+                "line, or use CSV with the headers Package and Version",
+                ret->path);
+        return CLI_USAGE;
+    }
+    ret->is_quiet = false;
     if (ret->lacks_format)
         return CLI_USAGE;
     if (!ret->count && ret->is_ambiguous)

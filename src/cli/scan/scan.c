@@ -24,9 +24,8 @@ static enum err options_read(struct scanner *s, bool names_image, int64_t *ret_a
 {
     struct cli *cli = s->cli;
 
-    if (names_image && (cli_option(cli, "repository") || cli_option(cli, "older-than")))
-        return fail(why, ERR_BAD_REQUEST,
-                    "--repository and --older-than cannot be used when you specify an image");
+    if (names_image && (cli_option(cli, "repo") || cli_option(cli, "older-than")))
+        return fail(why, ERR_BAD_REQUEST, "--repo and --older-than cannot be used when you specify an image");
     s->program = cli_option(cli, "program") ? cli_option(cli, "program") : s->tool->name;
     s->arguments = json_in(&cli->arena, cli_option_list(cli, "tool-arg"));
     enum err e = duration_read(cli, "timeout", SECOND_MS, &s->timeout_ms, why);
@@ -71,7 +70,7 @@ static int due_targets_add(const struct scanner *s, int64_t age_ms, json_t *targ
     enum { READING_WAIT_S = 20 };
     struct cli *cli = s->cli;
     const char *path = arena_printf(&cli->arena, "/scans/due?%s", tool_query(s));
-    const char *repository = cli_option(cli, "repository");
+    const char *repository = cli_option(cli, "repo");
     int code = CLI_OK;
 
     if (repository)

@@ -462,9 +462,9 @@ static int client_set_up(struct cli *cli, char **argv)
 int cli_setup(struct cli *cli, int argc, char **argv)
 {
     if (cli_option(cli, "undo")) {
-        if (!cli_option(cli, "print") && !cli_option(cli, "publish") && !cli_option(cli, "days"))
+        if (!cli_option(cli, "print") && !cli_option(cli, "publish") && !cli_option(cli, "expires"))
             return setup_undo(cli, argc, argv);
-        cli_say("--undo cannot be combined with --print, --publish or --days");
+        cli_say("--undo cannot be combined with --print, --publish or --expires");
         return CLI_USAGE;
     }
     if (argc < 2) {

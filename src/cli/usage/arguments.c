@@ -18,8 +18,10 @@ static bool option_find_anywhere(const char *name, struct option_row *ret)
     const struct cli_command *commands = cli_commands(&count);
 
     for (unsigned i = 0; i < count; i++)
-        if (option_find(&commands[i], name, ret))
+        if (option_find(&commands[i], option_present_name(&commands[i], name), ret)) {
+            (void)snprintf(ret->name, sizeof ret->name, "%s", name); /* The command will decide. */
             return true;
+        }
     return false;
 }
 
@@ -30,6 +32,8 @@ static bool option_recognize(struct cli *cli, const char *argument, struct optio
         argument = "--help";
     if (strcmp(argument, "-f") == 0)
         argument = "--file";
+    if (strcmp(argument, "-X") == 0)
+        argument = "--method";
     return strncmp(argument, "--", 2) == 0 &&
            option_find_anywhere(arena_strndup(&cli->arena, argument + 2, strcspn(argument + 2, "=")), ret);
 }
@@ -135,7 +139,7 @@ static const char *command_word_suggest(const char *noun, const char *typed)
 }
 
 /* The verb of the only command of `noun` whose summary starts with the word `typed`, or NULL. For example,
- * "rename" finds `repo move`. */
+ * "clear" finds `repo clear-cache`. */
 static const char *verb_suggest_by_summary(const char *noun, const char *typed)
 {
     const char *found = NULL;
@@ -243,6 +247,8 @@ const struct cli_command *arguments_take_command(struct cli *cli, struct argumen
         arguments->words += used;
         arguments->count -= used;
         version_split(&cli->arena, command, arguments);
+        for (struct cli_option *o = cli->options; o < cli->options + cli->option_count; o++)
+            o->name = option_present_name(command, o->name);
         return command;
     }
     if (arguments->unknown) /* its value may have been taken for the noun */
@@ -315,7 +321,9 @@ static bool words_check(struct cli *cli, const struct cli_command *command, cons
     for (int i = 0; i < arguments->count; i++) {
         if (labels) /* the last one repeats */
             label = strsep(&labels, " ");
-        if (!value_check(cli, label, word_rules(label), arguments->words[i]))
+        /* `file upload REPOSITORY FILE ""` has always meant the top folder. */
+        bool is_target = command->run == cli_file_upload && i == 2;
+        if (!value_check(cli, label, word_rules(label) | (is_target ? OPTION_EMPTY : 0), arguments->words[i]))
             return false;
     }
     return true;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tells a person at a terminal what a command has done, if the command has no output of its own. */
+/* Says what a command has done, if the command has no output of its own. */
 #include <stdarg.h>
 #include <string.h>
 
@@ -15,12 +15,12 @@ static const struct {
     { "logout", "Signed out." },
     { "repo edit", "Updated the repository {1}." },
     { "repo delete", "Deleted the repository {1}." },
-    { "repo move", "Renamed the repository {1} to {2}." },
+    { "repo rename", "Renamed the repository {1} to {2}." },
+    { "repo clear-cache", "Removed {2:all files} from the cache of {1}." },
     { "repo offline", "The proxy {1} is now offline." },
     { "repo online", "The proxy {1} is now online." },
     { "preset put", "Saved the preset {1}." },
     { "preset delete", "Deleted the preset {1}." },
-    { "file upload", "Uploaded {2} to {1}." },
     { "file delete", "Deleted {2} from {1}." },
     { "user create", "Created the user {1}." },
     { "user delete", "Deleted the user {1}." },
@@ -29,6 +29,8 @@ static const struct {
     { "user passwd", "Changed the password for {1:your account}, and revoked its API tokens. Run `pantera "
                      "setup` again for each client." },
     { "role put", "Saved the role {1}." },
+    { "role grant", "Updated the role {1}." },
+    { "role revoke", "Updated the role {1}." },
     { "role delete", "Deleted the role {1}." },
     { "role enable", "Enabled the role {1}." },
     { "role disable", "Disabled the role {1}." },
@@ -80,18 +82,20 @@ static const struct {
     { "cluster transfer", "Transferred leadership to {1:another node}." },
 };
 
-/* Pipes and --json get exactly the command's result, and nothing else. */
+/* With --json, the result says it. */
 void cli_done(const struct cli *cli, const char *fmt, ...)
 {
     char line[LINE_BYTES];
     va_list arguments;
 
-    if (!cli_at_terminal(cli) || cli_option(cli, "dry-run"))
+    if (cli->json || cli_option(cli, "dry-run"))
         return;
     va_start(arguments, fmt);
     (void)vsnprintf(line, sizeof line, fmt, arguments);
     va_end(arguments);
-    cli_print_line(line);
+    cli_tame(line);
+    (void)fflush(stdout);
+    (void)fprintf(stderr, "%s\n", line);
 }
 
 static const char *template_fill(struct arena *a, const char *template, const struct arguments *arguments)

@@ -73,6 +73,7 @@ static const struct noun_row {
     COMMAND("export"),
 
     GROUP("This program"),
+    COMMAND("api"),
     COMMAND("completion"),
     COMMAND("version"),
 };

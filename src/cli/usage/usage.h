@@ -30,6 +30,8 @@ struct option_row {
 bool option_next(const char **list, const char *noun, struct option_row *ret);
 /* Finds one of the common options, or of those of `command`, which may be NULL. */
 bool option_find(const struct cli_command *command, const char *name, struct option_row *ret);
+/* Translates the former name of one of the command's options. Returns any other name as it is. */
+const char *option_present_name(const struct cli_command *command, const char *typed);
 
 /* --- arguments.c: false and NULL mean that the error was printed --- */
 

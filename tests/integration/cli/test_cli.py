@@ -27,6 +27,7 @@ ELSEWHERE = {**{f"{noun} show": "test_cli_verbs.py" for noun in SHOWN}, "convert
              "agent": "test_agent_program.py", "repo edit": "test_cli_changes.py",
              "migrate": "test_migrate.py", "export": "test_migrate.py", "status": "test_cli_status.py",
              "package history": "test_docker_kinds.py",
+             **dict.fromkeys(("api", "repo clear-cache", "role grant", "role revoke"), "test_cli_everyday.py"),
              "version": "test_cli_usage.py", "config": "test_config_in_git.py",
              "scan": "test_scan_command.py", "go": "test_format_go_pack.py",
              "setup": "test_setup.py", "explain": "test_setup.py", "affected": "test_affected.py",
@@ -240,10 +241,10 @@ def test_repositories(cli):
         json.dump({"repo": {"type": "file", "storage": "default", "description": "from a file"}}, f)
     cli("repo", "create", "cli-a", "file", "--file", path)
     assert cli.json("repo", "get", "cli-a")["repo"]["description"] == "from a file"
-    cli("repo", "move", "cli-b", "cli-c")
+    cli("repo", "rename", "cli-b", "cli-c")
     cli("repo", "get", "cli-b", code=NOT_FOUND)
     assert cli.err == "pantera: Repository 'cli-b' not found (404)\n"
-    cli("repo", "move", "cli-a", "cli-c", code=FAILED)
+    cli("repo", "rename", "cli-a", "cli-c", code=FAILED)
     cli("repo", "create", "cli-d", "no-such-type", code=FAILED)
     cli("repo", "create", "cli-d", "file", "--file", "/no/such/file", code=USAGE)
     cli("repo", "delete", "cli-c")
@@ -411,7 +412,7 @@ def test_copies_moves_and_properties(cli):
     cli("file", "upload", "staged", "-", "app/1.0/app-1.0.bin", stdin="bytes")
     cli("file", "properties", "staged", "app/1.0/app-1.0.bin", "build=7")
     cli("package", "copy", "staged", "app", "1.0", "tested")
-    cli("package", "move", "tested", "app", "1.0", "released")
+    cli("package", "promote", "tested", "app", "1.0", "released")
     cli("file", "copy", "released", "app/1.0/app-1.0.bin", "tested", "copy.bin")
     cli("file", "move", "tested", "copy.bin", "released")
     assert cli("file", "download", "released", "copy.bin", "-") == "bytes"
@@ -434,8 +435,7 @@ def test_files_and_packages(server, cli):
     cli("file", "delete", "uploads", "docs/a b&c.bin")
     cli("file", "download", "uploads", "docs/a b&c.bin", "copy", code=NOT_FOUND)
     assert (home / "copy").read_bytes() == data and not list(home.glob("*.part"))
-    for wrong in ("missing", "."):
-        cli("file", "upload", "uploads", wrong, code=USAGE)
+    cli("file", "upload", "uploads", "missing", code=USAGE)
     admin, names = server.admin(), [f"n{n:04}" for n in range(1001)]  # more than a page
     with ThreadPoolExecutor(8) as pool:
         list(pool.map(lambda name: admin.put(f"/uploads/many/{name}", b"x"), names))
@@ -677,7 +677,7 @@ def test_usage(new):
         cli(*words, code=USAGE)
     for words in (["help"], ["--help"], ["help", "repo"], ["repo", "--help"], ["-h"]):
         assert "pantera" in cli(*words)
-    assert "repo move" in cli("repo", "--help") and "user list" not in cli("repo", "--help")
+    assert "repo rename" in cli("repo", "--help") and "user list" not in cli("repo", "--help")
 
 
 # Each prints the completions of the last word. bash and zsh run the function with the variables that the
@@ -730,7 +730,7 @@ def test_completion(new, shell):
     assert complete("") == nouns
     assert complete("re") == {noun for noun in nouns if noun.startswith("re")} != set()
     assert complete("repo", "") == {c.split()[1] for c in TABLE if c.startswith("repo ")} | {"show"}
-    assert complete("repo", "m") == {"move"}
+    assert complete("repo", "ren") == {"rename"}
     assert {"--storage", "--url", "--json"} <= complete("repo", "create", "x", "file", "--")
     assert "--storage" not in complete("repo", "list", "--")
     assert complete("repo", "create", "--st") == {"--storage"}

@@ -17,8 +17,8 @@ from pantera import ROOT, binary
 ADVISORY = {"id": "MAL-1", "affected": [{"package": {"ecosystem": "npm", "name": "a"}, "versions": ["1.0"]}]}
 MAY_BE_EMPTY = {"[PREFIX]", "[FOLDER]", "[PATH]", "[NEW-PATH]", "[LABEL]", "QUERY..."}
 # Filters and free texts, which scripts fill from variables that may be empty.
-OPTIONS_MAY_BE_EMPTY = {"q", "search", "type", "sort", "sort_dir", "state", "actor", "action", "resource",
-                        "resource_type", "from", "to", "description", "reason", "email", "mfa-code",
+OPTIONS_MAY_BE_EMPTY = {"search", "type", "sort", "sort-dir", "state", "actor", "action", "resource",
+                        "resource-type", "since", "until", "description", "reason", "email", "mfa-code",
                         "source-user"}
 # The examples of `show` look for their objects in these lists.
 LISTS = ("/auth/sessions", "/rate-limits", "/backups", "/exceptions")
@@ -40,7 +40,7 @@ class Stub(http.server.BaseHTTPRequestHandler):
                  "token": "t", "refresh_token": "r", "secret": "s", "backup_codes": ["1"], "type": "pypi",
                  "roles": ["reader"], "items": [], "providers": [], "versions": [], "steps": [], "tags": [],
                  "clients": [{"name": "npm"}], "scopes": {"publish": {}}, "warnings": self.server.warnings,
-                 "fields": [], "presets": [], "tokens": [], "data": {"id": "1"}, **self.server.fields}
+                 "permissions": {"libs": ["write"]}, "fields": [], "presets": [], "tokens": [], "data": {"id": "1"}, **self.server.fields}
         if self.command == "GET" and self.path.split("?")[0].endswith(LISTS):
             value["items"] = value["sessions"] = LISTED
         if self.path.endswith("/setup"):
@@ -116,7 +116,7 @@ def test_the_overview_gives_each_noun_a_group_and_a_purpose(cli):
     nouns = re.findall(r"(?m)^  (\S+) +[A-Z]", overview)
     assert sorted(nouns) == sorted({name.split()[0] for name in TABLE})
     assert all(group.count("\n") <= 10 for group in overview.split("\n\n"))
-    refuses(cli, ["repo", "rename", "a", "b"], "did you mean 'repo move'?")
+    refuses(cli, ["repo", "clear", "a"], "did you mean 'repo clear-cache'?")
 
 
 def test_hidden_aliases_work_but_are_not_offered(cli):
@@ -158,6 +158,18 @@ def test_each_example_runs_and_prints_json(cli, stub, tmp_path):
         assert isinstance(cli.json(*words, stdin=stdin), (dict, list)), words
 
 
+def test_each_command_that_changes_something_says_so(cli, stub, tmp_path):
+    silent, changing = [], 0
+    for words, stdin in examples(cli, stub, tmp_path):
+        stub.requests.clear()
+        out, err = cli.start(*words).communicate(stdin)
+        if any(method != "GET" for method, path, _ in stub.requests if path != "/api/v1/auth/token"):
+            changing += 1
+            silent += [] if out or err else [" ".join(words)]
+    assert not silent and changing > 80
+    assert (cli("user", "disable", "a"), cli.err) == ("", "Disabled the user 'a'.\n")
+
+
 @pytest.mark.long
 def test_no_command_is_silent_at_a_terminal(cli, stub, tmp_path):
     need_a_real_server = (["repo", "quickstart"], ["cluster", "status"])
@@ -165,9 +177,7 @@ def test_no_command_is_silent_at_a_terminal(cli, stub, tmp_path):
                for words, stdin in examples(cli, stub, tmp_path) if words[:2] not in need_a_real_server}
     silent = [line for line, (code, shown) in results.items() if code or not shown.strip()]
     assert not silent, "\n".join(silent)
-    assert cli.at_terminal("repo", "move", "a", "b") == (0, "Renamed the repository 'a' to 'b'.\r\n")
     assert cli.at_terminal("read-only", "on") == (0, "Turned on read-only mode for all repositories.\r\n")
-    assert (cli("repo", "move", "a", "b"), cli.err) == ("", "")
     assert json.loads(cli.at_terminal("repo", "move", "a", "b", "--json")[1])
     assert "Deleted" not in cli.at_terminal("repo", "delete", "a", "--dry-run")[1]
 

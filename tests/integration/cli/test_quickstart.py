@@ -182,7 +182,7 @@ def test_create_corrects_the_address_and_keeps_the_password(cli, admin, up):
     assert f"is {up.url}/simple" in cli.err and SECRET not in cli.err
     before = config(admin, "mirror")
     cli(*create, "--remote", f"{up.url}/simple/", "--set", "cache.metadata.ttl=2h")
-    assert cli.err == '  + cache.metadata.ttl: "2h"\n'
+    assert cli.err.splitlines() == ["Updated the repository 'mirror'.", '  + cache.metadata.ttl: "2h"']
     assert config(admin, "mirror") == before | {
         "cache": {"negative": {"ttl": "1h"}, "metadata": {"ttl": "2h"}}
     }
@@ -250,6 +250,20 @@ def test_a_preset_stands_for_an_upstream(cli, admin, up):
     ]
     cli("preset", "delete", "office")
     assert cli.json("preset", "list") == []
+
+
+def test_built_in_presets_are_offered_and_can_be_overridden(cli, admin, up):
+    built_in = cli.json("api", "/presets")["built_in"]
+    assert {"docker-hub", "github", "quay", "google-maven", "gradle-plugins"} <= {p["name"] for p in built_in}
+    assert all(preset["url"].startswith("https://") and preset["url"] in cli("preset", "list") for preset in built_in)
+    cli("repo", "quickstart", "terraform", code=USAGE)
+    assert "--preset 'opentofu'" in cli.err and "docker-hub" not in cli.err
+    cli("repo", "quickstart", "terraform", "--preset", "google-maven", code=FAILED)
+    assert "is for " in cli.err
+    cli("preset", "put", "nodejs", "file", up.url)
+    cli("repo", "quickstart", "file", "--name", "node", "--preset", "nodejs", "--force", "--no-setup")
+    assert config(admin, "node-proxy")["remotes"] == [{"url": up.url}]
+    cli("preset", "delete", "nodejs")
 
 
 @pytest.mark.long
