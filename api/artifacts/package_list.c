@@ -36,7 +36,7 @@ struct package_listing {
     struct offers *offers;
     struct findings_cache *findings;
     const struct reach *reach;
-    const char *type, *prefix, *after;
+    const char *type, *prefix, *part, *after; /* names must start with `prefix` and contain `part` */
     int64_t *members;
     /* These four belong to the package that is being merged. */
     int64_t latest_member, size;
@@ -68,7 +68,7 @@ static bool row_is_shown(const struct package_listing *l, const struct member_ro
 {
     const struct artifact_label file = { .path = m->row.path, .name = m->row.name };
 
-    return reach_has(l->reach, file.path, file.name) &&
+    return package_name_contains(file.name, l->part) && reach_has(l->reach, file.path, file.name) &&
            offers_name(l->offers, l->reader, m->member_id, &file);
 }
 
@@ -146,10 +146,14 @@ static bool row_advance(const struct package_listing *l, const char *prefix, str
 {
     bool may_be_file_name = type_names_paths(l->type) && *prefix && !strchr(prefix, '/');
 
-    if (!may_be_file_name || !packages_are_counted(l->reader))
+    if ((!may_be_file_name && !*l->part) || !packages_are_counted(l->reader))
         return package_list(l->reader, l->arena, m->member_id, prefix, m->row.name, 1, &m->row);
-    const char *name = generic_name_next(l->reader, l->arena, m->member_id, prefix, m->row.name);
-    return name && package_list(l->reader, l->arena, m->member_id, name, NULL, 1, &m->row);
+    const char *name = m->row.name;
+    while ((name = package_name_next(l->reader, l->arena, m->member_id, prefix, l->part, name)))
+        if (package_list(l->reader, l->arena, m->member_id, name, NULL, 1, &m->row) &&
+            strcmp(m->row.name, name) == 0)
+            return true; /* An image of which only layers are stored is counted, but not listed. */
+    return false;
 }
 
 static void row_add_copy(struct package_listing *l, struct member_row m)
@@ -229,7 +233,8 @@ static bool name_is_shown(const struct package_listing *l, int64_t member_id, co
 {
     struct member_row m = { .member_id = member_id };
 
-    return package_get(l->reader, l->arena, member_id, name, &m.row) && row_is_shown(l, &m);
+    return package_name_contains(name, l->part) &&
+           package_get(l->reader, l->arena, member_id, name, &m.row) && row_is_shown(l, &m);
 }
 
 /* Takes the packages in their final order. Returns false once the page has one row more than it needs. */
@@ -272,8 +277,10 @@ static bool ranking_add(const char *name, int64_t value, void *ranking)
 {
     struct ranking *all = ranking;
     const struct package_listing *l = all->listing;
-    struct holding *holding = arena_alloc(l->arena, sizeof *holding);
 
+    if (!package_name_contains(name, l->part))
+        return true;
+    struct holding *holding = arena_alloc(l->arena, sizeof *holding);
     *holding = (struct holding){ all->member_id, value, arena_strdup(l->arena, name), NULL };
     const char *key = l->member_count > 1 ? package_key(l->arena, l->type, holding->name) : holding->name;
     const json_t *known = json_object_get(all->positions, key);
@@ -451,7 +458,7 @@ void packages_list(struct http_request *req)
     struct arena *a = &j->arena;
     const struct group *group = registry_group(repo);
     const char *prefix = query_get(a, req->query, "prefix"), *after = query_get(a, req->query, "after");
-    const char *size = query_get(a, req->query, "limit");
+    const char *size = query_get(a, req->query, "limit"), *part = query_get(a, req->query, "q");
     long limit = size ? strtol(size, NULL, 10) : 0;
     struct package_listing *l = j->arg = arena_alloc(a, sizeof *l);
     *l = (struct package_listing){
@@ -460,6 +467,7 @@ void packages_list(struct http_request *req)
         .reach = reach_copy(a, req->reach),
         .type = arena_strdup(a, repo->type),
         .prefix = prefix ? prefix : "",
+        .part = part ? part : "",
         .after = after && *after ? after : NULL,
         .members = arena_alloc(a, (group->member_count + 1) * sizeof *l->members),
         .limit = limit < 1 || limit > LIST_MAX ? LIST_MAX / 10 : (unsigned)limit,

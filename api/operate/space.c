@@ -97,17 +97,17 @@ static bool package_add(const char *name, int64_t bytes, void *report)
     return true;
 }
 
-static void folder_add(const char *name, int64_t bytes, bool is_partial, void *report)
+static void folder_add(const struct folder_usage *folder, void *report)
 {
     struct space_report *s = report;
-    size_t rank = rank_in(s->folders, bytes);
+    size_t rank = rank_in(s->folders, folder->bytes);
 
-    s->has_partial_folder = s->has_partial_folder || is_partial;
+    s->has_partial_folder = s->has_partial_folder || folder->is_partial;
     if (rank >= s->top)
         return;
-    json_array_insert_new(
-        s->folders, rank,
-        json_pack("{s:s, s:s, s:I}", "name", name, "repository", s->repo->name, "size", (json_int_t)bytes));
+    json_array_insert_new(s->folders, rank,
+                          json_pack("{s:s, s:s, s:I}", "name", folder->path, "repository", s->repo->name,
+                                    "size", (json_int_t)folder->bytes));
     json_array_remove(s->folders, s->top);
 }
 
@@ -126,7 +126,7 @@ static void report_run(struct search_job *j, struct meta_reader *r)
         if (s->top > 0)
             packages_walk(r, s->repo->id, "", WALK_LARGEST_FIRST, package_add, s);
         if (s->top > 0 && type_names_paths(s->repo->type))
-            folders_walk(r, s->repo->id, &s->folder_budget, folder_add, s);
+            folders_walk(r, s->repo->id, "", &s->folder_budget, folder_add, s);
     }
     if (s->only && json_array_size(s->repositories) == 0)
         j->err = fail(

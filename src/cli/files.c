@@ -107,7 +107,9 @@ static void findings_print(struct cli *cli, const json_t *version)
 
 json_t *cli_packages_fetch(struct cli *cli, const char *repository, const char *prefix, int *ret_exit)
 {
-    return list_fetch(cli, path_of(cli, repository, "/packages?limit=1000&prefix=", prefix), "after",
+    const char *path = path_of(cli, repository, "/packages?limit=1000&prefix=", prefix);
+
+    return list_fetch(cli, cli_query(cli, path, (const char *const[]){ "search=q", NULL }), "after",
                       ret_exit);
 }
 

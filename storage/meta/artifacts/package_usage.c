@@ -3,6 +3,7 @@
  * them. */
 #include "pantera/meta/artifacts/package_usage.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "pantera/meta/policy/file_name.h"
@@ -83,12 +84,37 @@ void packages_walk(struct meta_reader *r, int64_t repo_id, const char *prefix, e
     sql_end(q);
 }
 
-const char *generic_name_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
-                              const char *after)
+const char *package_name_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
+                              const char *part, const char *after)
 {
-    return sql_text(
-        r, a, "SELECT min(name) FROM package_usage WHERE repo_id = ?1 AND name > ?4 AND " EITHER_MATCHES,
-        repo_id, prefix, (int64_t) true, after ? after : "");
+    struct sql *q =
+        sql_query(r,
+                  "SELECT name FROM package_usage WHERE repo_id = ?1 AND name > ?4 AND " EITHER_MATCHES
+                  " ORDER BY name",
+                  repo_id, prefix, (int64_t)layout_of(r, repo_id).names_paths, after ? after : "");
+    const char *name = NULL;
+
+    while (!name && sql_row(q))
+        if (package_name_contains(sql_str(q, 0, NULL), part))
+            name = sql_str(q, 0, a);
+    sql_end(q);
+    return name;
+}
+
+static int folded(char c)
+{
+    return c == ':' ? '.' : tolower((unsigned char)c);
+}
+
+bool package_name_contains(const char *name, const char *part)
+{
+    for (;; name++) {
+        size_t same = 0;
+        while (part[same] && folded(name[same]) == folded(part[same]))
+            same++;
+        if (!part[same] || !*name)
+            return !part[same];
+    }
 }
 
 /* One folder gets at most half of the budget, so that it does not hide the others.
@@ -97,24 +123,24 @@ static void folder_add_up(struct meta_reader *r, int64_t repo_id, const char *na
                           folder_visit_fn *visit, void *arg)
 {
     int64_t limit = *budget / 2 + 1;
-    struct sql *q =
-        sql_query(r,
-                  "SELECT count(*), sum(size) FILTER (WHERE doc IS NOT NULL) FROM (SELECT size, doc "
-                  "FROM artifact WHERE repo_id = ?1 AND path > ?2 || '/' AND path < ?2 || '0' "
-                  "LIMIT ?3)",
-                  repo_id, name, limit);
+    struct sql *q = sql_query(r,
+                              "SELECT count(*), sum(size) FILTER (WHERE doc IS NOT NULL), max(modified_ms) "
+                              "FROM (SELECT size, doc, modified_ms "
+                              "FROM artifact WHERE repo_id = ?1 AND path > ?2 || '/' AND path < ?2 || '0' "
+                              "LIMIT ?3)",
+                              repo_id, name, limit);
 
     if (sql_row(q)) {
         *budget -= sql_int(q, 0);
         if (!sql_null(q, 1))
-            visit(name, sql_int(q, 1), sql_int(q, 0) == limit, arg);
+            visit(&(struct folder_usage){ name, sql_int(q, 1), sql_int(q, 2), sql_int(q, 0) == limit }, arg);
     }
     sql_end(q);
 }
 
-/* The first top-level folder with a path from `from` on, or NULL. */
-static const char *folder_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *from,
-                               int64_t *budget)
+/* The first folder directly below `prefix` with a path from `from` on, or NULL. */
+static const char *folder_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
+                               const char *from, int64_t *budget)
 {
     enum { SEEK_COST = 20 };
     struct sql *q = sql_query(r, "SELECT path FROM artifact WHERE repo_id = ? AND path >= ? ORDER BY path",
@@ -122,7 +148,10 @@ static const char *folder_next(struct meta_reader *r, struct arena *a, int64_t r
     const char *name = NULL;
 
     for (*budget -= SEEK_COST; !name && *budget > 0 && sql_row(q); (*budget)--) {
-        const char *path = sql_str(q, 0, NULL), *slash = strchr(path, '/');
+        const char *path = sql_str(q, 0, NULL);
+        if (strncmp(path, prefix, strlen(prefix)) != 0)
+            break;
+        const char *slash = strchr(path + strlen(prefix), '/');
         if (slash)
             name = arena_strndup(a, path, (size_t)(slash - path));
     }
@@ -130,13 +159,14 @@ static const char *folder_next(struct meta_reader *r, struct arena *a, int64_t r
     return name;
 }
 
-void folders_walk(struct meta_reader *r, int64_t repo_id, int64_t *budget, folder_visit_fn *visit, void *arg)
+void folders_walk(struct meta_reader *r, int64_t repo_id, const char *parent, int64_t *budget,
+                  folder_visit_fn *visit, void *arg)
 {
-    const char *from = "", *name;
     struct arena a;
 
     arena_init(&a);
-    while ((name = folder_next(r, &a, repo_id, from, budget))) {
+    const char *prefix = *parent ? arena_printf(&a, "%s/", parent) : "", *from = prefix, *name;
+    while ((name = folder_next(r, &a, repo_id, prefix, from, budget))) {
         folder_add_up(r, repo_id, name, budget, visit, arg);
         from = arena_printf(&a, "%s0", name);
     }

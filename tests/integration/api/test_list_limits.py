@@ -141,6 +141,7 @@ WITHOUT_LIMITS = {
         panguard_health panguard_events panguard_policy_active panguard_policy_of_agent panguard_iocs_get
         scim_config_get scim_users_get""",
     "it returns totals, or a ranking that is named as one": """
+        folder_sizes_get
         dashboard_stats_get dashboard_types_get dashboard_requests_get usage_traffic_get
         denia_registry_status denia_cache_status hosting_metrics_get panguard_overview
         panguard_threats_summary panguard_campaign_stats panguard_timeseries panguard_trends panguard_geo

@@ -20,14 +20,22 @@ typedef bool package_visit_fn(const char *name, int64_t value, void *arg);
  * package_list, it also finds an image of which only layers are stored. */
 void packages_walk(struct meta_reader *r, int64_t repo_id, const char *prefix, enum package_walk walk,
                    package_visit_fn *visit, void *arg);
-/* The first name after `after` (or NULL) that matches in this way, in a generic repository whose packages are
- * counted. NULL: no further name matches. */
-const char *generic_name_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
-                              const char *after);
+/* The first name after `after` (or NULL) that matches in this way and contains `part`, in a repository whose
+ * packages are counted. NULL: no further name matches. */
+const char *package_name_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
+                              const char *part, const char *after);
+/* Ignores case, and the difference between ':' and '.', which can separate a Maven group from its artifact. */
+bool package_name_contains(const char *name, const char *part);
 
-/* `is_partial`: the folder has more files than were added up. `name` is valid until it returns. */
-typedef void folder_visit_fn(const char *name, int64_t bytes, bool is_partial, void *arg);
-/* Adds up the files in each top-level folder. Lowers *budget by the rows read, and ends when it is spent. */
-void folders_walk(struct meta_reader *r, int64_t repo_id, int64_t *budget, folder_visit_fn *visit, void *arg);
+struct folder_usage { /* valid until the visit returns */
+    const char *path;
+    int64_t bytes, modified_ms;
+    bool is_partial; /* the folder has more files than were added up */
+};
+typedef void folder_visit_fn(const struct folder_usage *folder, void *arg);
+/* Adds up the files below each folder in `parent`, which is "" for the top. Lowers *budget by the rows read,
+ * and ends when it is spent. */
+void folders_walk(struct meta_reader *r, int64_t repo_id, const char *parent, int64_t *budget,
+                  folder_visit_fn *visit, void *arg);
 
 #endif
