@@ -243,19 +243,46 @@ function labelled(field, value) {
   return {field, writeTo, box, controls, controlAt, complain};
 }
 
-const folded = (field, boxes) =>
-    h('details', {class: 'fold', open: field.open},
-      h('summary', null, h('strong', null, field.label), field.hint && h('small', null, field.hint)),
+// What a closed section shows of a field. Nothing, if the field has its default.
+function briefValue(field, value) {
+  const stored = valueAt(value, field.name.split('.'));
+  if (stored === undefined || stored === null || same(stored, field.default) || field.type === 'password')
+    return null;
+  const items = [stored].flat();
+  if (items.some((item) => typeof item === 'object')) return `${labelOf(field)}: ${items.length}`;
+  const text = field.type === 'bytes' ? bytesText(stored) : items.map(valueText).join(', ');
+  return items.length > 0 && `${labelOf(field)}: ${text}`;
+}
+
+function folded(field, boxes, currentValue) {
+  const values = h('small', {class: 'values'});
+  const show = (value) =>
+      values.replaceChildren(field.fields.map((one) => briefValue(one, value)).filter(Boolean).join(' · '));
+  const element = h(
+      'details', {class: 'fold', open: field.open},
+      h('summary', null, h('strong', null, field.label), field.hint && h('small', null, field.hint), values),
       h('div', null, field.manual && manualLink(field.manual), boxes));
+  element.addEventListener('toggle', () => show(currentValue()));
+  queueMicrotask(() => show(currentValue()));  // when all fields exist
+  return element;
+}
 
 // The controls of `fields`, for a form or for a widget that has fields of its own.
 export function fieldset(fields, value) {
   const made = [];
   const place = (field) => {
-    if (field.type === 'section') return field.fields.length > 0 && folded(field, field.fields.map(place));
+    if (field.type === 'section')
+      return field.fields.length > 0 && folded(field, field.fields.map(place), current);
     made.push(labelled(field, value));
     return made.at(-1).box;
   };
+  function current() {
+    try {
+      return read();
+    } catch {  // Saving shows the error at its field.
+      return value;
+    }
+  }
   const elements = fields.map(place);
   const read = () => {
     const result = structuredClone(value);

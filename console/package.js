@@ -18,15 +18,17 @@ import {readme} from './readme.js';
 import {runningCard} from './screens/fleet/workloads.js';
 import {aboutCard, stateTag} from './screens/package/about.js';
 import {versionActions} from './screens/package/actions.js';
+import {packageElsewhere} from './screens/package/elsewhere.js';
 import {imageFacts, imageParts, manifestKindTag, shortName} from './screens/package/image.js';
 import {tagsCard} from './screens/package/tags.js';
+import {versionsTable, versionsUrl} from './screens/package/versions.js';
 import {allowContents, allowDialog} from './screens/policy/allow.js';
 import {blockedTag, briefFindingTags, findingsCard, isCooldown} from './screens/policy/findings.js';
 import {dateTime, number, size, t, translated, when} from './texts.js';
 import {command, copyField} from './ui/copy.js';
 import {formatBadge, formatOf} from './ui/formats.js';
 import {icon} from './ui/icons.js';
-import {card, notice} from './ui/parts.js';
+import {card, linkButton, notice} from './ui/parts.js';
 
 const VERSIONS_AT_FIRST = 6;
 
@@ -89,8 +91,8 @@ function firstShown({versions, latest}) {
   return release?.version ?? (latest || versions[0].version);
 }
 
-// The highest versions and the highest cached ones, and always the latest and the shown one. A button adds
-// the others.
+// The highest versions and the highest cached ones, and always the latest and the shown one. A link leads
+// to the table of all versions.
 function versionsCard(repository, about, shown) {
   const cached = about.versions.every(isStored) ? [] : about.versions.filter(isStored);
   const line = (v) => row(
@@ -104,11 +106,8 @@ function versionsCard(repository, about, shown) {
   const always = [shown, about.latest, ...cached.slice(0, VERSIONS_AT_FIRST).map((v) => v.version)];
   const first = about.versions.filter((v, i) => i < VERSIONS_AT_FIRST || always.includes(v.version));
   const list = h('ul', {class: 'rows versions'}, first.map(line));
-  const all = first.length < about.versions.length && action(t('package.all versions'), () => {
-                list.replaceChildren(...about.versions.map(line));
-                all.remove();
-                list.querySelectorAll('a')[VERSIONS_AT_FIRST].focus();
-              }, {kind: 'quiet'});
+  const all = about.versions.length > 1 &&
+      linkButton(t('package.all versions'), versionsUrl(repository, about.title), {kind: 'quiet'});
   return card(
       {
         title: [t('versions'), ' ', tag(number(about.versions.length))],
@@ -148,7 +147,19 @@ async function waitingTarget(repository, name, version) {
 
 export async function packagePage([repository, name], query, reader) {
   const base = `/repositories/${encodeURIComponent(repository)}/packages/${encodePath(name)}`;
-  const all = {latest: '', ...await get(base)};  // files without a version have no latest one
+  const above = [[t('repositories'), '/console/repositories'], [repository, repositoryUrl(repository)]];
+  const all = await get(base).catch((error) => error);
+  if (all instanceof Error) return packageElsewhere(all, repository, name, query.get('version'));
+  all.latest ??= '';  // files without a version have no latest one
+  if (query.get('view') === 'versions') {
+    return screen(
+        {
+          title: all.title,
+          above: [...above, [all.title, packageUrl(repository, all.title)]],
+          badge: formatBadge(all.type, 'large')
+        },
+        await versionsTable({repository, about: all, reader}));
+  }
   const shown = query.get('version') ?? firstShown(all);
   const {versions: [listed], images: [image] = [], repository: member, actions, title} =
       await get(`${base}?version=${encodeURIComponent(shown)}`);
@@ -173,7 +184,6 @@ export async function packagePage([repository, name], query, reader) {
   const newer = !image && about.latest && listed.version !== about.latest &&
       h('a', {class: 'tag info', href: packageUrl(repository, about.title, about.latest)},
         t('package.latest is', {version: shortName(about.latest)}));
-  const above = [[t('repositories'), '/console/repositories'], [repository, repositoryUrl(repository)]];
   if (image && !startsWithTags) above.push([t('tags.all'), packageUrl(repository, about.title)]);
   const ofVersion = {
     beside: [

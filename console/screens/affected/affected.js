@@ -72,11 +72,26 @@ const useColumns = () =>
      column('count', (item) => number(item.count), {numeric: true, minor: true}),
 ];
 
-/** A node before 0.5.0 gives no verdict. @param {Json} answer */
-const verdictNotice = ({verdict, unchecked}) => verdict &&
-    notice(verdict === 'affected' ? 'bad' : 'warn',
-           h('p', null, h('strong', null, t(`affected.verdict.${verdict}`))),
-           gapList(unchecked.map((/** @type {Json} */ gap) => gap.message)));
+/** @param {Json} answer */
+const countsText = (answer) => ['running', 'downloads', 'pulls', 'contained', 'stored', 'hosted']
+                                   .filter((name) => answer[name]?.total > 0)
+                                   .map((name) => `${t(`affected.${name}`)}: ${number(answer[name].total)}`)
+                                   .join(' · ');
+
+/**
+ * The gaps qualify an empty result, so they are part of it. After a match, they are the lesser news. A node
+ * before 0.5.0 gives no verdict.
+ * @param {Json} answer
+ */
+function verdictNotice(answer) {
+  if (!answer.verdict) return null;
+  const verdict =
+      h('p', null, h('strong', null, t(`affected.verdict.${answer.verdict}`)), ' ', countsText(answer));
+  const gaps = gapList(answer.unchecked.map((/** @type {Json} */ gap) => gap.message));
+  return answer.verdict === 'affected' ?
+      [notice('bad', verdict), answer.unchecked.length > 0 && notice('info', gaps)] :
+      notice('warn', verdict, gaps);
+}
 
 /** @param {Json} downloads */
 function downloadsCard(downloads) {

@@ -1,83 +1,110 @@
 // SPDX-License-Identifier: Apache-2.0
-// The tab with a repository's files: folders, downloads, uploads and deletion.
-import {call, get} from '../../api.js';
-import {carefully, downloadUrl, endless, filesUrl, path, row, tag, time} from '../../components.js';
+// The tab with a repository's files: one folder as a table, with uploads and deletion.
+import {get} from '../../api.js';
+import {action, downloadUrl, filesUrl, filtered, path, rows, time} from '../../components.js';
 import {h} from '../../dom.js';
 import {number, size, t} from '../../texts.js';
 import {kindOf} from '../../ui/formats.js';
-import {keepingText} from '../deletions/keeping.js';
-import {deletionHeaders, offerUndo} from '../deletions/undo.js';
+import {card} from '../../ui/parts.js';
+import {selectableTable} from '../../ui/selection.js';
 import {repositoryApi as api, repositoryScreen} from '../repositories/frame.js';
 
+import {isFolder, isRemovable, removeActions, removeButton, shownName} from './removal.js';
 import {uploader} from './upload.js';
 
-// Deletes what is hosted here, or forgets what a proxy has cached.
-/** @type {(name: string, repo: Json, reader: Reader) => (item: Json) => Content} */
-function remover(name, repo, reader) {
-  if (!reader.may('api_repository_permissions', 'delete') || !reader.mayRepo(name, 'delete') ||
-      repo.type.endsWith('-group'))
-    return () => null;
-  const cached = repo.type.endsWith('-proxy');
-  const label = t(cached ? 'forget' : 'delete');
-  async function question(/** @type {Json} */ item) {
-    if (item.type !== 'directory') return t('deletion.ask', {name: item.path});
-    const {file_count: count, file_count_exact: isExact} =
-        await get(`${api(name)}/tree?limit=1&count=true&path=${encodeURIComponent(item.path)}`);
-    const amount = t(count === 1 ? 'one file' : 'n files', {n: `${number(count)}${isExact ? '' : '+'}`});
-    return t('ask.delete folder', {name: item.path, files: amount});
+/** @typedef {import('./removal.js').Place} Place */
+
+const ROWS_AT_FIRST = 2000;
+
+/**
+ * The server lists names in byte order, so the table needs them all before it can sort them.
+ * @type {(name: string, folder: string, most: number) => Promise<{items: Json[], hasMore: boolean}>}
+ */
+async function entriesOf(name, folder, most) {
+  const items = [];
+  let page = {marker: '', hasMore: true, items: []};
+  while (page.hasMore && items.length < most) {
+    page = await get(`${api(name)}/tree?${new URLSearchParams({path: folder, marker: page.marker})}`);
+    items.push(...page.items);
   }
-  async function ask(/** @type {Json} */ item) {
-    if (cached) return t('ask.forget', {name: item.path});
-    return `${await question(item)} ${await keepingText(repo, reader)}`;
+  return {items, hasMore: page.hasMore};
+}
+
+/**
+ * The table also works without them, as for a reader who can see only a part of the repository.
+ * @type {(place: Place, folder: string, items: Json[]) => Promise<void>}
+ */
+async function addFolderSizes({name}, folder, items) {
+  const folders = new Map(items.filter(isFolder).map((item) => [item.path, item]));
+  if (folders.size === 0) return;
+  const sizes =
+      await get(`${api(name)}/folders?path=${encodeURIComponent(folder)}`).catch(() => ({items: []}));
+  for (const found of sizes.items) Object.assign(folders.get(found.path) ?? {}, found);
+}
+
+/** @type {(place: Place) => import('../../ui/table.js').Column[]} */
+function columnsOf(place) {
+  const link = (/** @type {Json} */ item) => isFolder(item) ?
+      {href: filesUrl(place.name, item.path)} :
+      {href: downloadUrl(place.name, item.path), download: item.name};
+  return [
+    {
+      title: t('files.name'),
+      sort: (item) => `${isFolder(item) ? 'a' : 'b'} ${item.name}`,  // folders first
+      cell: (item) => h('a', link(item), shownName(item)),
+    },
+    {
+      title: t('size'),
+      numeric: true,
+      sort: (item) => item.size ?? 0,
+      cell: (item) => 'size' in item && `${item.partial ? '> ' : ''}${size(item.size)}`,
+    },
+    {
+      title: t('files.modified'),
+      numeric: true,
+      minor: true,
+      sort: (item) => item.modified ?? '',
+      cell: (item) => !item.partial && time(item.modified),
+    },
+    {title: t('files.actions'), unlabelled: true, numeric: true, cell: (item) => removeButton(place, item)},
+  ];
+}
+
+/** @type {(place: Place, folder: string, query: URLSearchParams) => Promise<HTMLElement>} */
+async function folderCard(place, folder, query) {
+  const most = Number(query.get('rows')) || ROWS_AT_FIRST;
+  const {items: all, hasMore} = await entriesOf(place.name, folder, most);
+  await addFolderSizes(place, folder, all);
+  const options = {
+    label: t('files'),
+    columns: columnsOf(place),
+    order: {column: 0, descending: false},
+    nameOf: (/** @type {Json} */ item) => (isRemovable(place, item) ? shownName(item) : ''),
+    actionsFor: (/** @type {() => Json[]} */ selected) => removeActions(place, selected),
+  };
+  if (all.length === 0) return rows([], t('none.files'));
+  const [filter, table] = await filtered(t('filter.packages'), (/** @type {string} */ text) => {
+    const items = all.filter((item) => item.name.toLowerCase().includes(text.toLowerCase()));
+    return {element: items.length ? selectableTable({...options, items}) : rows([], t('files.none'))};
+  });
+  function loadMore() {
+    const address = new URLSearchParams(location.search);
+    address.set('rows', String(most * 2));
+    return place.reader.go(`${filesUrl(place.name, folder)}?${address}`);
   }
-  async function forget(/** @type {Json} */ item) {
-    const tree = item.type === 'directory';
-    await call('DELETE', `${api(name)}/cache?path=${encodeURIComponent(item.path)}&tree=${tree}`);
-    await reader.reload();
-  }
-  async function remove(/** @type {Json} */ item) {
-    const headers = deletionHeaders();
-    const route = item.type === 'directory' ? 'packages' : 'artifacts';
-    await call('DELETE', `${api(name)}/${route}`, {path: item.path}, headers);
-    await reader.reload();
-    await offerUndo(t('deletion.done', {name: item.path}), headers, reader);
-  }
-  const run = cached ? forget : remove;
-  // Versions consist of internal files, so people delete those on the page of the package.
-  return (item) => item.internal && !cached ?
-      tag(t('internal'), '', t('about internal')) :
-      carefully(label, () => ask(item), () => run(item), {kind: 'quiet', name: `${label}: ${item.name}`});
+  return card(
+      {
+        title: t('files.count', {n: number(all.length)}),
+        lead: hasMore && [t('files.incomplete'), ' ', action(t('files.more'), loadMore)],
+        actions: filter
+      },
+      h('div', {class: 'flush'}, table));
 }
 
 /** @type {ScreenMaker} */
 export async function files([name, folder], query, reader) {
   const at = folder.replace(/\/$/, '');
   const {repo} = await get(api(name));
-  const remove = remover(name, repo, reader);
-  let marker = '';
-  const list = endless(
-      async () => {
-        const part = await get(
-            `${api(name)}/tree?path=${encodeURIComponent(at)}&marker=${encodeURIComponent(marker)}`,
-        );
-        marker = part.marker;
-        return part;
-      },
-      (/** @type {Json} */ item) => item.type === 'directory' ?
-          row(
-              h('a', {href: filesUrl(name, item.path)}, `${item.name}/`),
-              h('span', {class: 'end'}),
-              remove(item),
-              ) :
-          row(
-              h('a', {href: downloadUrl(name, item.path), download: item.name}, item.name),
-              h('span', {class: 'version'}, size(item.size)),
-              time(item.modified),
-              remove(item),
-              ),
-      t('none.files'),
-  );
-  await list.first;
   const steps = at ? at.split('/') : [];
   return repositoryScreen(
       name,
@@ -91,6 +118,6 @@ export async function files([name, folder], query, reader) {
               ),
       kindOf(repo.type) === 'hosted' && reader.mayRepo(name, 'write') &&
           uploader(name, repo.type, at, reader.reload),
-      list.element,
+      await folderCard({name, repo, reader}, at, query),
   );
 }

@@ -11,25 +11,25 @@ import {nothingYet, repositoryApi as api, repositoryScreen} from '../repositorie
 import {packageFigures, packageTitle} from '../search/rows.js';
 
 /**
- * The filter only knows the beginnings of names, so the search is the next step.
+ * The filter only knows the names in this repository, so the search is the next step.
  * @type {(q: string) => Content}
  */
 const noMatch = (q) => emptyState({
   icon: 'search',
-  title: t('search.no prefix', {q}),
+  title: t('search.no name', {q}),
   next: [t('search.everywhere'), `/console/search?${new URLSearchParams({q})}`],
 });
 
 /**
  * Names continue after the last one, which is stable while packages come and go. Other orders count.
- * @type {(name: string, prefix: string, sort: string) => (last: Json) => Promise<Json>}
+ * @type {(name: string, part: string, sort: string) => (last: Json) => Promise<Json>}
  */
-function pageLoader(name, prefix, sort) {
+function pageLoader(name, part, sort) {
   let count = 0;
   return async (last) => {
     const place = sort === 'name' ? `after=${encodeURIComponent(last?.name ?? '')}` : `offset=${count}`;
-    const page = await get(`${api(name)}/packages?limit=${last ? 1000 : 100}&sort=${sort}&prefix=${
-        encodeURIComponent(prefix)}&${place}`);
+    const page = await get(`${api(name)}/packages?limit=${last ? 1000 : 100}&sort=${sort}&q=${
+        encodeURIComponent(part)}&${place}`);
     count += page.items.length;
     return page;
   };

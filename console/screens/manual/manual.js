@@ -5,6 +5,7 @@ import {filtered, screen} from '../../components.js';
 import {h} from '../../dom.js';
 import {externalLink, renderer} from '../../readme.js';
 import {t} from '../../texts.js';
+import {command} from '../../ui/copy.js';
 import {manualUrl} from '../../ui/manual.js';
 import {card} from '../../ui/parts.js';
 
@@ -32,6 +33,7 @@ function article(page, pages) {
   const [, ...body] = page.parts;
   const element = h('article', {class: 'readme', lang: 'en'}, body.map(render));
   for (const picture of element.querySelectorAll('p:has(> .image)')) picture.remove();
+  for (const code of element.querySelectorAll('pre')) code.replaceWith(command(code.textContent.trimEnd()));
   return element;
 }
 

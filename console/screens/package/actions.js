@@ -8,6 +8,7 @@ import {formDialog} from '../../form.js';
 import {t} from '../../texts.js';
 import {formatOf} from '../../ui/formats.js';
 import {icon} from '../../ui/icons.js';
+import {nameList} from '../../ui/selection.js';
 import {keepingNotes} from '../deletions/keeping.js';
 import {deletionHeaders, offerUndo} from '../deletions/undo.js';
 
@@ -143,10 +144,6 @@ export const deleteVersion = (repository, name, version, headers) => call(
 /** @type {(repository: string, name: string) => Promise<boolean>} */
 export const packageExists = (repository, name) =>
     call('GET', packageApi(repository, name)).then(() => true, () => false);
-
-/** @param {string[]} names */
-export const nameList = (names) =>
-    h('ul', {class: 'lost', tabindex: 0}, names.map((name) => h('li', null, h('code', null, name))));
 
 /**
  * Says exactly what goes. For an image, people choose between one tag and the image with all its tags.

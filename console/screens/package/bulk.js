@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-// Blocks or deletes the selected tags of an image, with one request for each.
-import {call, Failure} from '../../api.js';
-import {action, buttons, dialog, repositoryUrl, row, rows, tell} from '../../components.js';
+// Blocks or deletes the selected versions of a package, or tags of an image, with one request for each.
+import {call} from '../../api.js';
+import {action, buttons, dialog, repositoryUrl} from '../../components.js';
 import {h} from '../../dom.js';
 import {formDialog} from '../../form.js';
 import {number, t} from '../../texts.js';
 import {formatOf} from '../../ui/formats.js';
 import {icon} from '../../ui/icons.js';
-import {notice, progressBar} from '../../ui/parts.js';
+import {notice} from '../../ui/parts.js';
+import {nameList, sendEach} from '../../ui/selection.js';
 import {keepingNotes} from '../deletions/keeping.js';
 import {deletionHeaders, offerUndo} from '../deletions/undo.js';
 
-import {deleteVersion, nameList, packageExists} from './actions.js';
+import {deleteVersion, packageExists} from './actions.js';
 import {isDigest, shortName} from './image.js';
 
 /** @typedef {{repository: string, about: Json, reader: Reader}} Place `repository` can be a group */
@@ -37,43 +38,24 @@ function otherTagsNotice(entries, text) {
   return others.size > 0 && notice('warn', h('p', null, text), nameList([...others]));
 }
 
+/** @type {(place: Place) => boolean} */
+const hasImages = ({about}) => about.images?.length > 0;
+
 /**
- * Replaces the open dialog with a progress bar, which the user can close to stop. A rejected entry does not
- * stop the others. `summary` is the key of the text that reports the result. If `send` deletes, it uses
- * `headers`, so that one undo restores all entries.
+ * `summary` is the key of the text that reports the result. If `send` deletes, it uses `headers`, so that one
+ * undo restores all entries.
  * @type {(place: Place, entries: Json[], send: (entry: Json) => Promise<unknown>, summary: string,
  *     headers?: import('../deletions/undo.js').DeletionHeaders) => Promise<void>}
  */
-async function sendEach({repository, about, reader}, entries, send, summary, headers) {
-  document.querySelector('dialog')?.close();
-  const bar = progressBar(t('tags.working'), 0);
-  const progress =
-      dialog(t('tags.working'), h('p', null, bar), buttons(action(t('tags.stop'), () => progress.close())));
-  const failures = [];
-  let done = 0;
-  for (const entry of entries) {
-    if (!progress.open) break;
-    try {
-      await send(entry);
-      done += 1;
-    } catch (error) {
-      const {message} = /** @type {Error} */ (error);
-      failures.push(row(h('span', {class: 'stack'}, shortName(entry.version), h('small', null, message))));
-      if (!(error instanceof Failure) || error.status === 401) break;
-    }
-    bar.value += 1 / entries.length;
-  }
-  progress.close();
-  await (
-      await packageExists(repository, about.title) ? reader.reload() : reader.go(repositoryUrl(repository)));
-  const result = t(summary, {n: number(done), all: number(entries.length)});
-  if (failures.length === 0) {
-    await (headers ? offerUndo(result, headers, reader) : tell(result));
-    return;
-  }
-  const report = dialog(result, rows(failures), buttons(action(t('close'), () => report.close())));
-  if (headers && done > 0) report.addEventListener('close', () => offerUndo(result, headers, reader));
-}
+const apply = ({repository, about, reader}, entries, send, summary, headers) => sendEach({
+  items: entries,
+  nameOf: (entry) => shortName(entry.version),
+  send,
+  summary,
+  refresh: async () =>
+      (await packageExists(repository, about.title) ? reader.reload() : reader.go(repositoryUrl(repository))),
+  conclude: headers && ((result) => offerUndo(result, headers, reader)),
+});
 
 /** @type {(place: Place, entries: Json[]) => void} */
 function askToBlock(place, entries) {
@@ -82,9 +64,14 @@ function askToBlock(place, entries) {
   function submit({reason}) {
     const send = (/** @type {Json} */ entry) =>
         call('POST', '/blocks', {...subject, versions: imageOf(entry), reason});
-    return sendEach(place, onePerImage(entries), send, 'tags.blocked');
+    return apply(place, onePerImage(entries), send, hasImages(place) ? 'tags.blocked' : 'versions.blocked');
   }
-  const fields = [{name: 'reason', type: 'text', required: true, hint: t('tags.about block')}];
+  const fields = [{
+    name: 'reason',
+    type: 'text',
+    required: true,
+    hint: t(hasImages(place) ? 'tags.about block' : 'versions.about block')
+  }];
   const box = formDialog(
       {title: t('tags.ask block', {n: number(entries.length)}), manual: 'docs/guide/blocks.md'}, fields,
       submit, t('package.block'));
@@ -96,7 +83,7 @@ function askToBlock(place, entries) {
  * An incomplete list cannot show all the tags that would be lost with an image, so it only deletes tags.
  * @type {(place: Place, entries: Json[]) => Promise<void>}
  */
-async function askToDelete(place, entries) {
+async function askToDeleteTags(place, entries) {
   const {repository, title, hasMore} = place.about;
   const isGroup = place.repository !== repository;  // One member can hide the tags of another.
   const gap = isGroup ? t('tags.in group') : hasMore && t('tags.incomplete');
@@ -105,12 +92,12 @@ async function askToDelete(place, entries) {
   /** @type {(entry: Json, version: string) => Promise<unknown>} */
   const remove = (entry, version) => deleteVersion(entry.repository ?? repository, title, version, headers);
   const deleteTags = () =>
-      sendEach(place, tags, (entry) => remove(entry, entry.version), 'tags.deleted', headers);
-  const deleteImages = () => sendEach(
+      apply(place, tags, (entry) => remove(entry, entry.version), 'tags.deleted', headers);
+  const deleteImages = () => apply(
       place, onePerImage(entries), (entry) => remove(entry, imageOf(entry)), 'tags.images deleted', headers);
   const notes = await keepingNotes(entries.map((entry) => entry.repository ?? repository), place.reader);
   const box = dialog(
-      t('tags.ask delete', {n: number(entries.length)}), nameList(namesOf(entries)),
+      t('selection.ask delete', {n: number(entries.length)}), nameList(namesOf(entries)),
       tags.length > 0 && h('p', null, t('tags.about delete')),
       gap ? notice('info', gap) : otherTagsNotice(entries, t('tags.also deleted')), notes,
       buttons(
@@ -119,16 +106,32 @@ async function askToDelete(place, entries) {
           !gap && action(t('tags.delete images'), deleteImages, {kind: 'bad'})));
 }
 
+/** @type {(place: Place, entries: Json[]) => Promise<void>} */
+async function askToDeleteVersions(place, entries) {
+  const holderOf = (/** @type {Json} */ entry) => entry.repository ?? place.about.repository;
+  const headers = deletionHeaders();
+  const remove = (/** @type {Json} */ entry) =>
+      deleteVersion(holderOf(entry), place.about.title, entry.version, headers);
+  const notes = await keepingNotes(entries.map(holderOf), place.reader);
+  const box = dialog(
+      t('selection.ask delete', {n: number(entries.length)}), nameList(namesOf(entries)), notes,
+      buttons(
+          action(t('cancel'), () => box.close()),
+          action(
+              t('delete'), () => apply(place, entries, remove, 'versions.deleted', headers), {kind: 'bad'})));
+}
+
 /**
  * The buttons for the actions that the server allows the reader.
  * @type {(place: Place, selected: () => Json[]) => HTMLButtonElement[]}
  */
 export function bulkActions(place, selected) {
   const {actions} = place.about;
+  const askToDelete = hasImages(place) ? askToDeleteTags : askToDeleteVersions;
   return [
     actions.includes('block') &&
         action([icon('block'), t('tags.block')], () => askToBlock(place, selected())),
     actions.includes('delete') &&
-        action([icon('trash'), t('tags.delete')], () => askToDelete(place, selected()), {kind: 'bad'}),
+        action([icon('trash'), t('selection.delete')], () => askToDelete(place, selected()), {kind: 'bad'}),
   ].filter(Boolean);
 }

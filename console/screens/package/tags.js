@@ -5,7 +5,7 @@ import {h} from '../../dom.js';
 import {number, size, t} from '../../texts.js';
 import {icon} from '../../ui/icons.js';
 import {card} from '../../ui/parts.js';
-import {sortableTable} from '../../ui/table.js';
+import {selectableTable} from '../../ui/selection.js';
 import {briefFindingTags} from '../policy/findings.js';
 
 import {stateTag} from './about.js';
@@ -85,58 +85,26 @@ const DETAIL_COLUMNS = [
   },
 ];
 
-/**
- * Each filter gets a new table, so an action never includes a tag that the filter hides.
- * @param {Json[]} entries
- * @param {import('./bulk.js').Place} place
- * @param {import('../../ui/table.js').Order} order
- */
-function selectableTable(entries, place, order) {
-  const boxes = new Map(entries.map((entry) => {
-    const label = t('tags.select', {name: shortName(entry.version)});
-    return [entry, h('input', {type: 'checkbox', 'aria-label': label, onchange: update})];
-  }));
-  const selected = () => entries.filter((entry) => boxes.get(entry)?.checked);
-  const actions = bulkActions(place, selected);
-  const all = h('input', {type: 'checkbox', onchange: selectAll});
-  const status = h('span', {class: 'quiet', role: 'status'});
-  function selectAll() {
-    for (const box of boxes.values()) box.checked = all.checked;
-    update();
-  }
-  function update() {
-    const count = selected().length;
-    all.checked = count === entries.length;
-    all.indeterminate = count > 0 && !all.checked;
-    status.textContent = t('tags.selected', {n: number(count), all: number(entries.length)});
-    for (const button of actions) button.disabled = count === 0;
-  }
-  /** @param {Json} entry */
-  function nameCell(entry) {
-    const href = packageUrl(place.repository, place.about.title, entry.version);
-    return h(
-        'span', {class: 'line'}, actions.length > 0 && boxes.get(entry),
-        h('span', {class: 'chips'}, h('a', {href}, shortName(entry.version)), marks(entry)));
-  }
-  /** @type {Column[]} */
-  const columns =
-      [{title: t('history.tag'), sort: (entry) => entry.version, cell: nameCell}, ...DETAIL_COLUMNS];
-  update();
-  return h(
-      'div', null,
-      actions.length > 0 &&
-          h('div', {class: 'selection'}, h('label', {class: 'line'}, all, t('tags.select all')), status,
-            h('div', {class: 'buttons'}, actions)),
-      sortableTable({label: t('image.tags'), columns, items: entries, order}));
-}
-
 /** @param {import('./bulk.js').Place} place */
 export async function tagsCard(place) {
   const entries = entriesOf(place.about);
-  const order = {column: -1, descending: false};
+  const nameCell = (/** @type {Json} */ entry) =>
+      [h('a', {href: packageUrl(place.repository, place.about.title, entry.version)},
+         shortName(entry.version)),
+       marks(entry)];
+  const options = {
+    label: t('image.tags'),
+    columns: [
+      {title: t('history.tag'), sort: (/** @type {Json} */ entry) => entry.version, cell: nameCell},
+      ...DETAIL_COLUMNS
+    ],
+    order: {column: -1, descending: false},
+    nameOf: (/** @type {Json} */ entry) => shortName(entry.version),
+    actionsFor: (/** @type {() => Json[]} */ selected) => bulkActions(place, selected),
+  };
   const [filter, table] = await filtered(t('tags.filter'), (/** @type {string} */ text) => {
     const found = entries.filter((entry) => matches(entry, text.toLowerCase()));
-    return {element: found.length ? selectableTable(found, place, order) : rows([], t('tags.none'))};
+    return {element: found.length ? selectableTable({...options, items: found}) : rows([], t('tags.none'))};
   });
   const count = entries.filter((entry) => !isDigest(entry.version)).length;
   return card(

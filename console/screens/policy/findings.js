@@ -23,8 +23,16 @@ const gapText = (text) => text === 'the contents are unknown: no SBOM is attache
     t('finding.not scanned') :
     t('finding.unchecked', {text});
 
+/**
+ * The server writes for terminals: commands in backticks, and times in UTC. @type {(text: string) =>
+ * Content}
+ */
+const readable = (text) => text.replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, dateTime)
+                               .split('`')
+                               .map((part, i) => (i % 2 ? h('code', null, part) : part));
+
 /** @type {(gaps: string[]) => Content} */
-export const gapList = (gaps) => gaps.map((text) => h('p', null, gapText(text)));
+export const gapList = (gaps) => gaps.map((text) => h('p', null, readable(gapText(text))));
 
 /** @type {(item: Json) => Content} */
 const gapTag = ({contents}) => contents?.unchecked.length > 0 &&

@@ -47,8 +47,10 @@ export async function renameDialog(name, reader) {
         manual: 'docs/guide/roles.md#renaming-a-repository',
         lead: lines.length > 0 && warning
       },
-      [{name: 'new_name', type: 'text', required: true}], async (/** @type {Json} */ value) => {
+      [{name: 'new_name', type: 'text', required: true, attributes: {autofocus: true}}],
+      async (/** @type {Json} */ value) => {
         await call('PUT', path, value);
         await reader.go(`${repositoryUrl(value.new_name)}/settings`);
-      }, t('rename'));
+      },
+      t('rename'));
 }

@@ -20,8 +20,8 @@ async function search() {
   await inspect('no-results');
   await follow('Search everywhere');
   await see('Packages found: 1');
-  await page.goto(`${home}/console/repositories/crates?q=lock`);
-  await see('No package names in this repository start with “lock”.');
+  await page.goto(`${home}/console/repositories/crates?q=key`);
+  await see('No package names in this repository contain “key”.');
   await fill('Search packages and files', 'pad@1.9.0');
   await page.keyboard.press('Enter');
   await follow('pad');
