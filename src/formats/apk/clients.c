@@ -51,7 +51,13 @@ static void vendor_remove(struct arena *a, struct purl *p)
 /* There is no `osv`. OSV has an ecosystem for each release of Alpine, with different fixed versions, and
  * names source packages. Our advisories know neither releases nor sources, so they would both miss packages
  * and block good ones. */
+static const struct upstream_preset presets[] = {
+    { "alpine", "https://dl-cdn.alpinelinux.org/alpine", "Alpine Linux" },
+    { 0 },
+};
+
 const struct format_clients apk_clients = {
+    .presets = presets,
     .name_always = NAME_ONE_SEGMENT,
     .name_seldom = "-[0-9][^-]*-r[0-9]+$",
     .suffixes = { ".apk" },

@@ -25,7 +25,13 @@ static void from_manifest(struct package_contents *c, char *text, const char *ke
     contents_facts(c, info);
 }
 
+static const struct upstream_preset presets[] = {
+    { "ansible-galaxy", "https://galaxy.ansible.com/api", "Ansible Galaxy" },
+    { 0 },
+};
+
 const struct format_clients galaxy_clients = {
+    .presets = presets,
     .name_always = "^[A-Za-z0-9_]+\\.[A-Za-z0-9_]+$",
     .index_path = "api/v3/collections/{name}/versions/",
     .index_name = galaxy_url_name,

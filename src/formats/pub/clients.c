@@ -11,7 +11,13 @@ const struct notation pub_notation = {
     .less_is_lowest = true,
 };
 
+static const struct upstream_preset presets[] = {
+    { "pub-dev", "https://pub.dev", "Dart and Flutter packages" },
+    { 0 },
+};
+
 const struct format_clients pub_clients = {
+    .presets = presets,
     .name_always = "^[A-Za-z0-9_]+$",
     .purl = "pub",
     .osv = "Pub",
