@@ -64,7 +64,7 @@ def test_hidden_files_go_with_their_versions_and_come_back(site, name):
     assert kind.index_is_catalog or hidden_files(site) >= hidden
 
 
-@pytest.mark.parametrize("name", ["helm", "deb", "rpm", "conda"])
+@pytest.mark.parametrize("name", ["helm", "deb", "rpm", "conda", "cran", "apk"])
 def test_many_packages_share_a_change_of_the_index_of_their_repository(site, name):
     kind, packages = KINDS[name], [f"lib{n}" for n in range(12)]
     site.create(name, retention=[{"keep_versions": 1}])
