@@ -228,12 +228,13 @@ bool contents_may_lack_downloaded(struct meta_reader *r, int64_t limit)
         const char *family = sql_str(families, 0, NULL);
         if (*type_versions(family))
             continue;
-        struct sql *q =
-            sql_query(r,
-                      "SELECT count(*) = ?2 OR count(*) > count(a.path) FROM "
-                      "(SELECT repo_id, path FROM downloaded_version WHERE family = ?1 LIMIT ?2) d "
-                      "LEFT JOIN artifact a ON a.repo_id = d.repo_id AND a.path = d.path",
-                      family, limit);
+        struct sql *q = sql_query(
+            r,
+            "SELECT count(*) = ?2 OR count(*) > count(a.path) FROM "
+            "(SELECT repo_id, path FROM downloaded_version WHERE family = ?1 LIMIT ?2) d "
+            "LEFT JOIN artifact a ON a.repo_id = d.repo_id AND a.path = d.path "
+            "AND a.repo_id IN (SELECT id FROM repository)", /* A deleted one keeps its files for undo. */
+            family, limit);
         may_lack = sql_row(q) && sql_int(q, 0);
         sql_end(q);
     }

@@ -14,6 +14,7 @@ import pytest
 
 from browser import use
 from command_line import NOT_FOUND, Cli
+from deletions import delete_repository_for_good
 from images import INDEX, pushed
 from npm_kit import publish, put_npm
 from oci import make_proxy, make_repo, manifest, push_blob
@@ -307,7 +308,6 @@ def test_the_scanner_of_one_team_cannot_declare_the_image_of_another_clean(bench
     assert version(admin, repo)["finding_count"] == 1
 
 
-@pytest.mark.long
 def test_a_deleted_jar_that_was_downloaded_leaves_a_gap(make_node):
     admin, question = make_node().admin(), "npm:bundled"
     admin.must("PUT", "/repositories/jars", {"repo": {"type": "maven", "storage": "default"}})
@@ -384,7 +384,7 @@ def test_the_sweep_keeps_the_contents_of_deleted_images_only_for_their_pulls(mak
         wait_until("it is read", lambda name=name: ask(admin, f"npm:{name}")["contained"]["total"])
     pull(admin, "images/pulled", "cluster", "1")
     wait_until("the pull", lambda: pullers(admin, "npm:pulled"))
-    admin.must("DELETE", "/repositories/images")
+    delete_repository_for_good(admin, "images")
 
     def rows(query):
         with contextlib.closing(sqlite3.connect(f"{node.data}/replica.db")) as db, db:
