@@ -38,7 +38,7 @@ NAMING_THE_USER = """conan.authenticate conan.credentials_check npm.npm_whoami p
     huggingface.hub_whoami"""
 READING_THE_API = """repositories_list repositories_get deleted_get retention_get artifacts_tree
     artifacts_get artifacts_pull artifacts_setup artifacts_download artifacts_download_token packages_list
-    search_packages_get properties_show tag_history_get
+    search_packages_get properties_show tag_history_get folder_sizes_get
     packages_get signing_keys_list search_get search_locate_get denia_images_list denia_registry_status
     denia_cache_status markdown_post deletions_list deletions_get deletions_files_list"""
 # These answers are filtered, or are not about packages.
