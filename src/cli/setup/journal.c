@@ -179,7 +179,8 @@ static bool change_undo(struct cli *cli, const json_t *change)
         return false;
     if (strcmp(now, before) == 0 || strcmp(now, after) == 0)
         return file_restore(cli, change, before, "");
-    bool has_plain_lines = strcmp(json_get_text(change, "syntax"), "env") == 0;
+    const char *syntax = json_get_text(change, "syntax");
+    bool has_plain_lines = strcmp(syntax, "env") == 0 || strcmp(syntax, "script") == 0;
     const char *merged = has_plain_lines ? lines_revert(a, before, after, now) : NULL;
     if (merged)
         return file_restore(cli, change, merged, ", and kept your later edits");

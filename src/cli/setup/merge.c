@@ -69,8 +69,9 @@ static const struct {
     const char *syntax;
     const char *(*edit)(const struct merge *m, const char *old);
 } editors[] = {
-    { "ini", merge_ini },   { "env", merge_env }, { "toml", merge_toml },   { "yaml", merge_yaml },
-    { "json", merge_json }, { "xml", merge_xml }, { "netrc", merge_netrc }, { "own", merge_own },
+    { "ini", merge_ini },     { "env", merge_env },   { "toml", merge_toml },
+    { "yaml", merge_yaml },   { "json", merge_json }, { "xml", merge_xml },
+    { "netrc", merge_netrc }, { "own", merge_own },   { "script", merge_script },
 };
 
 const char *merge(const struct merge *m, const char *syntax, const char *old)

@@ -3,6 +3,7 @@
  *
  *   ini    sections and keys, as Python's configparser reads them
  *   env    "key=value" on single lines; lists have commas
+ *   script a program; our lines are as in env, end with "# pantera setup", and are moved to the end
  *   toml   tables and keys
  *   yaml   nested keys and lists, in block style
  *   json   members; an object in an array is known by its first member
@@ -34,6 +35,7 @@ const char *merge(const struct merge *m, const char *syntax, const char *old);
 
 const char *merge_ini(const struct merge *m, const char *old);
 const char *merge_env(const struct merge *m, const char *old);
+const char *merge_script(const struct merge *m, const char *old);
 const char *merge_toml(const struct merge *m, const char *old);
 const char *merge_yaml(const struct merge *m, const char *old);
 const char *merge_json(const struct merge *m, const char *old);

@@ -8,7 +8,9 @@ import pytest
 
 from cran_kit import BUILT, entries, package, run_r, tarred, windows_binary
 from format_bench import WEEK
+from pantera import PASSWORD, USER
 from relays import days_ago
+from workstation import Workstation
 
 INDEX = "src/contrib/PACKAGES.gz"
 WINDOWS, MACOS = "bin/windows/contrib/4.5", "bin/macosx/big-sur-arm64/contrib/4.5"
@@ -194,3 +196,26 @@ def test_a_description_in_latin_1_does_not_spoil_the_index(cran, tmp_path):
 def test_a_rejected_upload_is_told_why(cran, path, data, advice):
     assert advice in put(cran, path, data, 400).body.decode()
     assert listed(cran, cran.hosted) == []
+
+
+@pytest.mark.parametrize(
+    "own", ['if (interactive()) {\n  options(prompt = "R> ")\n}\n', "options(\n  digits = 4\n)\n"], ids=["if", "call"]
+)
+def test_the_lines_of_setup_run_last(cran, tmp_path, own):
+    def repositories():
+        return w.run("""Rscript --no-site-file -e 'cat(getOption("repos"))'""").split()
+
+    node = cran.admin.node
+    session = cran.admin.must("POST", "/auth/token", {"name": USER, "pass": PASSWORD})["token"]
+    w = Workstation(tmp_path, {"PANTERA_URL": f"http://127.0.0.1:{node.api_port}", "PANTERA_TOKEN": session})
+    own = f'options(repos = c(CRAN = "https://cran.example.com"))\n{own}'
+    profile = w.write("~/.Rprofile", own)
+    w.run(f"pantera setup r {cran.group}; pantera setup r {cran.hosted}")
+    assert repositories() == [f"http://127.0.0.1:{node.port}/{repo}" for repo in (cran.hosted, cran.group)]
+    ours = profile.read_text().removeprefix(own)
+    profile.write_text(own + ours + own)
+    w.run(f"pantera setup r {cran.group}")
+    assert profile.read_text() == own + own + ours
+    profile.write_text(own + own + ours + "x <- 1\n")
+    w.run("pantera setup --undo")
+    assert profile.read_text() == own + own + "x <- 1\n"
