@@ -23,5 +23,11 @@ void recall_restart(struct recall *r, bool (*belongs)(const char *index, const c
                     const char *index);
 /* True if the proxy has an entry of any version of the package. */
 bool recall_has_package(const struct recall *r, const char *package);
+/* The entry of a stored file that the policy allows, or NULL. */
+const struct served_entry *recall_find(const struct recall *r, const char *package, const char *version,
+                                       const char *path);
+/* The document_date.path of a build that replaces the stored file at `path`. Each build has its own date, so
+ * it is named after its entry (file_facts.entry). For any thread. */
+const char *recall_rebuild_path(struct arena *a, const char *path, const char *entry);
 
 #endif

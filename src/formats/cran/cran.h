@@ -13,6 +13,8 @@
 /* --- names.c; all pure --- */
 
 bool cran_name_valid(const char *name);
+/* Of the numbers between dots or dashes with which the text begins. 0: R could not read them. */
+size_t cran_version_length(const char *text);
 bool cran_version_valid(const char *version);
 int cran_version_compare(const char *a, const char *b);
 const char *cran_version_key(struct arena *a, const char *version);
@@ -52,7 +54,8 @@ const char *cran_record_next(const char **at);
 char *cran_record_value(struct arena *a, const char *record, const char *name);
 /* Why R could not read an index that has this record, or NULL. */
 const char *cran_record_damage(struct arena *a, const char *record);
-bool cran_dependencies_valid(const char *value);
+/* The list with the spacing that R needs: "R(>=4.1 )" becomes "R (>= 4.1)". NULL: it is invalid. */
+const char *cran_dependencies_canonical(struct arena *a, const char *value);
 /* For suite_joint.next. The name of an index is its folder. */
 bool cran_entry_next(struct arena *a, const char *folder, const char **at, struct suite_entry *ret);
 

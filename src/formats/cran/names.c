@@ -2,6 +2,7 @@
 /* Names and versions of R packages ("Writing R Extensions", section 1.1.1), and the paths of a repository
  * ("R Installation and Administration", section 6.6). */
 #include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "pantera/base/strbuf.h"
@@ -12,7 +13,6 @@
 #define SEPARATORS ".-"
 
 enum { NAME_BYTES_MAX = 128, VERSION_BYTES_MAX = 64, FOLDER_BYTES_MAX = 200 };
-enum { NUMBER_DIGITS_MAX = 10 }; /* R keeps each number of a version in 32 bits. */
 
 bool cran_name_valid(const char *name)
 {
@@ -26,21 +26,22 @@ bool cran_name_valid(const char *name)
 
 /* --- versions --- */
 
+/* R keeps each number in a signed integer of 32 bits. */
+size_t cran_version_length(const char *text)
+{
+    for (const char *at = text; isdigit((unsigned char)*at) && strtoll(at, NULL, 10) <= INT32_MAX; at++) {
+        at += strspn(at, DIGITS);
+        if (!*at || !strchr(SEPARATORS, *at))
+            return (size_t)(at - text);
+    }
+    return 0;
+}
+
 bool cran_version_valid(const char *version)
 {
-    unsigned numbers = 0;
+    size_t length = cran_version_length(version);
 
-    for (const char *at = version;; at++) {
-        size_t digits = strspn(at, DIGITS);
-        if (!digits || digits > NUMBER_DIGITS_MAX)
-            return false;
-        numbers++;
-        at += digits;
-        if (!*at)
-            return numbers >= 2 && at - version <= VERSION_BYTES_MAX;
-        if (!strchr(SEPARATORS, *at))
-            return false;
-    }
+    return !version[length] && length <= VERSION_BYTES_MAX && strpbrk(version, SEPARATORS);
 }
 
 /* A number of a version without its leading zeros. Zero and a missing number are both empty. */

@@ -105,7 +105,7 @@ static enum err entry_write(struct upload *u, const char *description, struct wh
         const char *name = indexed_fields[i].name, *value = cran_record_value(&u->arena, description, name);
         if (!value || !*value)
             continue;
-        if (indexed_fields[i].has_dependencies && !cran_dependencies_valid(value))
+        if (indexed_fields[i].has_dependencies && !(value = cran_dependencies_canonical(&u->arena, value)))
             return fail(
                 why, ERR_BAD_REQUEST,
                 "the package's DESCRIPTION is invalid: %s must be a list such as 'lib (>= 1.2), other'",

@@ -76,47 +76,49 @@ static const char *after_blanks(const char *at)
     return at + strspn(at, " ");
 }
 
-static const char *after_operator(const char *at)
+static size_t operator_length(const char *at)
 {
     if (*at && strchr("<>=!", *at) && at[1] == '=')
-        return at + 2;
-    return *at == '<' || *at == '>' ? at + 1 : NULL;
+        return 2;
+    return *at == '<' || *at == '>';
 }
 
-/* R itself can also be required by its revision, such as "r56550". */
-static const char *after_version(const char *at)
+/* Returns the text after the dependency, or NULL if it has another form. A revision of R, such as "r56550",
+ * is allowed in a DESCRIPTION, but R cannot read it in an index. */
+static const char *dependency_copy(const char *at, struct strbuf *out)
 {
-    at += *at == 'r';
-    for (; isdigit((unsigned char)*at); at++) {
-        at += strspn(at, "0123456789");
-        if (*at != '.' && *at != '-')
-            return at;
-    }
-    return NULL;
-}
+    const char *name = at;
 
-/* NULL: the text has another form. */
-static const char *after_dependency(const char *at)
-{
     if (!isalpha((unsigned char)*at))
         return NULL;
     while (isalnum((unsigned char)*at) || *at == '.')
         at++;
+    strbuf_add(out, name, (size_t)(at - name));
     at = after_blanks(at);
     if (*at != '(')
         return at;
-    if (!(at = after_operator(after_blanks(at + 1))) || !(at = after_version(after_blanks(at))))
+    const char *sign = after_blanks(at + 1);
+    int sign_length = (int)operator_length(sign);
+    const char *version = after_blanks(sign + sign_length);
+    int version_length = (int)cran_version_length(version);
+    at = after_blanks(version + version_length);
+    if (!sign_length || !version_length || *at != ')')
         return NULL;
-    at = after_blanks(at);
-    return *at == ')' ? after_blanks(at + 1) : NULL;
+    strbuf_printf(out, " (%.*s %.*s)", sign_length, sign, version_length, version);
+    return after_blanks(at + 1);
 }
 
-bool cran_dependencies_valid(const char *value)
+const char *cran_dependencies_canonical(struct arena *a, const char *value)
 {
-    for (const char *at = value; *(at += strspn(at, ", "));)
-        if (!(at = after_dependency(at)) || (*at && *at != ','))
-            return false;
-    return true;
+    struct strbuf list = strbuf_in(a);
+
+    for (const char *at = value; *(at += strspn(at, ", "));) {
+        if (list.length)
+            strbuf_puts(&list, ", ");
+        if (!(at = dependency_copy(at, &list)) || (*at && *at != ','))
+            return NULL;
+    }
+    return list.text;
 }
 
 /* --- records --- */
@@ -152,10 +154,10 @@ const char *cran_record_damage(struct arena *a, const char *record)
         return "Package must have letters, digits and dots, begin with a letter and not end with a dot";
     const char *version = cran_record_value(a, record, "Version");
     if (!version || !cran_version_valid(version))
-        return "Version must be two or more numbers between dots or dashes, such as 1.2-3";
+        return "Version must be two or more numbers below 2^31 between dots or dashes, such as 1.2-3";
     /* R evaluates this field of every entry, to find the packages that fit its own version. */
     const char *depends = cran_record_value(a, record, "Depends");
-    if (depends && !cran_dependencies_valid(depends))
+    if (depends && !cran_dependencies_canonical(a, depends))
         return "Depends must be a list such as 'R (>= 4.1), lib'";
     return NULL;
 }
@@ -182,7 +184,7 @@ static const char *digest_of(struct arena *a, const char *record)
     return digest ? digest : "";
 }
 
-/* "2026-03-22 10:00:00 UTC" */
+/* "2026-03-22 10:00:00 UTC". It is the date of the source release, even in the entry of a later build. */
 static int64_t published_ms(struct arena *a, const char *record)
 {
     const char *text = cran_record_value(a, record, "Published");
@@ -198,9 +200,14 @@ static struct strbuf text_of(struct arena *a, const char *record)
 {
     struct strbuf text = strbuf_in(a);
 
-    for (struct cran_field f; cran_field_next(&record, &f);)
-        if (!cran_field_is(&f, "Path") && !cran_field_is(&f, "File"))
+    for (struct cran_field f; cran_field_next(&record, &f);) {
+        const char *depends =
+            cran_field_is(&f, "Depends") ? cran_dependencies_canonical(a, cran_field_value(a, &f)) : NULL;
+        if (depends)
+            strbuf_printf(&text, "Depends: %s\n", depends);
+        else if (!cran_field_is(&f, "Path") && !cran_field_is(&f, "File"))
             strbuf_add(&text, f.begin, (size_t)(f.end - f.begin));
+    }
     strbuf_puts(&text, text_has_suffix(text.text, "\n") ? "\n" : "\n\n");
     return text;
 }
@@ -219,7 +226,7 @@ static void entry_describe(struct arena *a, const char *record, struct cran_path
                                  .key = arena_printf(a, "%s %s", p.package, cran_version_key(a, p.version)),
                                  .downloads = arena_memdup(a, &file, sizeof file),
                                  .download_count = 1,
-                                 .released_ms = published_ms(a, record),
+                                 .released_ms = p.is_binary ? 0 : published_ms(a, record),
                                  .text = text.text,
                                  .size = text.length };
 }

@@ -2,11 +2,15 @@
 /* Chooses the files whose Last-Modified dates the versions of a suite (document_kind.undated).
  *
  * Every version is dated, and packages that the proxy has stored come first. The registry remembers each
- * date, so after the first time it only asks upstream about new entries. */
+ * date, so after the first time it only asks upstream about new entries. A stored file that upstream has
+ * rebuilt is dated again, unless the index gives it a later date. */
 #include "src/packages/suite/suite_dates.h"
+
+#include <string.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "pantera/registry/admit.h"
 #include "pantera/registry/recall.h"
 #include "src/packages/suite/suite_blocks.h"
@@ -14,10 +18,44 @@
 /* Dating more versions than this takes longer than a client waits. */
 enum { LARGE_SUITE = 8192 };
 
-/* Both map "PACKAGE VERSION" to the path of one of its files. */
 struct candidates {
-    json_t *in_use, *others;
+    json_t *in_use, *others; /* map "PACKAGE VERSION" to the path of one of its files */
+    json_t *rebuilt;         /* maps the path of a file to its recall_rebuild_path */
 };
+
+static const char *stored_path(const struct document *d, const char *path, struct arena *a)
+{
+    const struct suite_joint *j = suite_joint_of(d->kind);
+
+    return j->remote_path ? path : arena_printf(a, "%s%s", j->base(a, d->path), path);
+}
+
+/* Without digests to compare, any change of the entry counts. */
+static bool is_rebuilt(const struct served_entry *stored, const struct suite_entry *e, const char *text)
+{
+    struct digest_values listed = { 0 };
+
+    (void)suite_digest_read(e->downloads->digest, strlen(e->downloads->digest), &listed);
+    if (listed.kinds & stored->digests.kinds)
+        return digests_differ(&listed, &stored->digests);
+    return strcmp(stored->text, text) != 0;
+}
+
+static void rebuild_add(const struct candidates *c, const struct document_source *s, const struct document *d,
+                        const struct suite_entry *e, struct arena *scratch)
+{
+    if (!recall_has_package(s->recall, e->package))
+        return;
+    const char *path = stored_path(d, e->downloads->path, scratch);
+    const struct served_entry *stored = recall_find(s->recall, e->package, e->version, path);
+    if (!stored || e->released_ms > stored->released_ms)
+        return;
+    const char *text = arena_printf(scratch, "%s\n%.*s", e->key, (int)e->size, e->text);
+    const char *version = arena_printf(scratch, "%s %s", e->package, e->version);
+    if (is_rebuilt(stored, e, text) && !policy_suppose(s->policy, version, clock_wall_ms()).allowed)
+        json_object_set_new_nocheck(c->rebuilt, e->downloads->path,
+                                    json_string_nocheck(recall_rebuild_path(scratch, path, text)));
+}
 
 static void candidate_add(const struct candidates *c, const struct document_source *s,
                           const struct suite_entry *e, struct arena *scratch)
@@ -36,7 +74,8 @@ static struct candidates candidates_of(const struct document_source *s, const st
                                        struct arena *a)
 {
     const struct suite_joint *kind = suite_joint_of(d->kind);
-    const struct candidates c = { json_in(a, json_object()), json_in(a, json_object()) };
+    const struct candidates c = { json_in(a, json_object()), json_in(a, json_object()),
+                                  json_in(a, json_object()) };
     struct suite_member *m = arena_alloc(a, sizeof *m);
     struct suite_download download;
     struct suite_blocks blocks;
@@ -48,8 +87,10 @@ static struct candidates candidates_of(const struct document_source *s, const st
     for (unsigned i = 0; i < m->parts.count; i++) {
         suite_blocks_open(&blocks, kind, m, i);
         for (struct suite_block block; suite_blocks_next(&blocks, &block);)
-            for (struct suite_entry e; suite_block_entry(&block, &e, &download); arena_reset(&scratch))
+            for (struct suite_entry e; suite_block_entry(&block, &e, &download); arena_reset(&scratch)) {
                 candidate_add(&c, s, &e, &scratch);
+                rebuild_add(&c, s, d, &e, &scratch);
+            }
         (void)suite_blocks_close(&blocks, &why);
     }
     arena_release(&scratch);
@@ -60,13 +101,27 @@ static struct document_date date_of(const struct document *d, const char *versio
                                     struct arena *a)
 {
     const struct suite_joint *j = suite_joint_of(d->kind);
-    struct document_date date = { .version = version, .path = path };
+    const char *stored = stored_path(d, path, a);
 
-    if (j->remote_path)
-        date.remote_path = j->remote_path(a, path);
-    else
-        date.path = arena_printf(a, "%s%s", j->base(a, d->path), path);
-    return date;
+    return (struct document_date){ .version = version,
+                                   .path = stored,
+                                   .remote_path = j->remote_path ? j->remote_path(a, path) : stored };
+}
+
+static unsigned rebuilds_list(json_t *rebuilt, const struct document *d, struct arena *a,
+                              struct document_date *ret, unsigned room)
+{
+    const char *path;
+    json_t *rebuild_path;
+    unsigned count = 0;
+
+    json_object_foreach (rebuilt, path, rebuild_path) {
+        if (count == room)
+            break;
+        ret[count] = date_of(d, path, path, a);
+        ret[count++].path = json_string_value(rebuild_path);
+    }
+    return count;
 }
 
 /* Lists the versions that would be in cooldown if they had been released at `latest_ms`. */
@@ -93,8 +148,9 @@ unsigned suite_joint_undated(const struct document_source *s, const struct docum
     int64_t now_ms = clock_wall_ms();
     /* No file is newer than the index that lists it. This saves dating a distribution's stable release. */
     bool trusts_index = json_object_size(c.others) > LARGE_SUITE && s->modified_ms > 0;
-    unsigned count = versions_choose(s, c.in_use, now_ms, d, a, ret, room);
+    unsigned count = rebuilds_list(c.rebuilt, d, a, ret, room);
 
+    count += versions_choose(s, c.in_use, now_ms, d, a, ret + count, room - count);
     return count + versions_choose(s, c.others, trusts_index ? s->modified_ms : now_ms, d, a, ret + count,
                                    room - count);
 }

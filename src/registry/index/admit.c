@@ -27,7 +27,9 @@ static bool name_is_allowed(const struct admission *to, const struct document_so
 static struct policy_verdict_of catalog_verdict(const struct document_source *s, const struct index_entry *e,
                                                 const char *subject)
 {
-    const struct document_date *date = s->date_count ? document_date_find(s, subject) : NULL;
+    /* A rebuilt file has a date of its own, which is listed under its path. */
+    const struct document_date *rebuilt = s->recall && e->path ? document_date_find(s, e->path) : NULL;
+    const struct document_date *date = rebuilt ? rebuilt : document_date_find(s, subject);
 
     if (!date && e->released_ms > 0)
         return policy_judge(s->policy, subject, e->released_ms, e->digests);

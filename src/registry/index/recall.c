@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/text.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/format.h"
 #include "src/registry/index/served.h"
@@ -169,6 +170,26 @@ bool recall_has_package(const struct recall *r, const char *package)
 {
     return r && r->allowed_count &&
            bsearch(package, r->allowed, r->allowed_count, sizeof *r->allowed, package_compare);
+}
+
+const struct served_entry *recall_find(const struct recall *r, const char *package, const char *version,
+                                       const char *path)
+{
+    for (unsigned i = r ? count_up_to(r, package, version) : 0;
+         i > 0 && position_compare(r->selected[i - 1], package, version) == 0; i--)
+        if (strcmp(r->selected[i - 1]->entry->path, path) == 0)
+            return r->selected[i - 1]->entry;
+    return NULL;
+}
+
+const char *recall_rebuild_path(struct arena *a, const char *path, const char *entry)
+{
+    unsigned char digest[32];
+    char hex[65];
+
+    sha256(entry, strlen(entry), digest);
+    hex_encode(digest, sizeof digest, hex);
+    return arena_printf(a, "%s@%.16s", path, hex);
 }
 
 /* --- for the sandbox --- */

@@ -2,6 +2,7 @@
 /* Asks the index what a proxy's file is, and makes the cached copy agree with it.
  *
  *   LOCATE ──not cached, or the copy agrees──→ done
+ *      ├──other bytes without a new date──→ upstream is asked for it, and then:
  *      ├──other bytes, in cooldown or disputed──→ the copy counts as unlisted ──→ done
  *      ├──other bytes──→ the copy is deleted ──→ done
  *      └──other name, version or date──→ the row is corrected ──→ done
@@ -16,8 +17,10 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/repositories/settings.h"
+#include "pantera/registry/recall.h"
 #include "src/registry/index/served.h"
 #include "src/registry/policy/identity.h"
+#include "src/registry/proxy/dates.h"
 #include "src/registry/proxy/flying.h"
 
 struct learning {
@@ -25,9 +28,12 @@ struct learning {
     struct arena arena;
     struct repo_ref repo;
     const char *path;
-    bool named_by_index;
+    const char *url_path, *other_url_path;
+    uint64_t caller;
+    bool named_by_index, is_named_by_path;
     bool index_decides; /* about the bytes, because clients read their digest there */
     struct file_facts facts;
+    struct located found; /* while a rebuilt file is dated */
     struct proposal correction;
     identity_cb *done;
     void *arg;
@@ -192,6 +198,50 @@ static void copy_compare(struct learning *l, struct warm_entry *entry, const str
     }
 }
 
+/* True if the index lists other bytes, and only their Last-Modified can tell whether they are in cooldown. */
+static bool rebuild_needs_date(struct learning *l, const struct repo *proxy, const struct warm_entry *entry)
+{
+    int64_t listed_ms = l->facts.released_ms, now_ms = clock_wall_ms();
+    bool lacks_date = listed_ms <= 0 || (l->is_named_by_path && listed_ms <= entry->released_ms);
+
+    if (!l->named_by_index || !lacks_date || !l->facts.entry || same_bytes(&entry->row, &l->facts) ||
+        !served_entry_exists(l->worker->reader, l->repo.id, l->path))
+        return false;
+    struct policy_view *v = policy_view_get(l->worker->registry, proxy, l->facts.package);
+    bool matters = !policy_age_verdict(v, l->facts.version, now_ms, now_ms).allowed;
+    policy_view_release(v);
+    return matters;
+}
+
+/* The copy stays while the date is unknown, as it does in indexes. */
+static void on_rebuild_dated(int64_t released_ms, void *arg)
+{
+    struct learning *l = arg;
+    struct registry *r = l->worker->registry;
+    struct warm_entry *entry;
+
+    if (released_ms > l->facts.released_ms)
+        l->facts.released_ms = released_ms;
+    if (released_ms < 0 || r->closing || entry_get(r, l->repo.id, l->path, &entry)) {
+        learning_end(l, released_ms < 0 ? ERR_NOT_FOUND : OK, NULL);
+        return;
+    }
+    copy_compare(l, entry, &l->found);
+    warm_release(entry);
+}
+
+static void rebuild_date(struct learning *l, const struct repo *proxy, const struct located *found)
+{
+    struct arena *a = &l->arena;
+    const struct file_want rebuild = { .path = recall_rebuild_path(a, l->path, l->facts.entry),
+                                       .url_path =
+                                           l->url_path ? l->url_path : percent_encode(a, l->path, true),
+                                       .other_url_path = l->other_url_path };
+
+    l->found = (struct located){ .trail = arena_memdup(a, found->trail, sizeof *found->trail) };
+    date_learn(l->worker, a, proxy, &rebuild, l->caller, on_rebuild_dated, l);
+}
+
 static bool is_name(const char *text)
 {
     return text && *text && utf8_valid(text, strlen(text));
@@ -221,7 +271,11 @@ static void on_facts(const struct located *found, void *arg)
         learning_end(l, e, &found->outcome.why);
         return;
     }
-    copy_compare(l, entry, found);
+    const struct repo *proxy = repo_ref_get(r, &l->repo);
+    if (proxy && !found->is_disputed && rebuild_needs_date(l, proxy, entry))
+        rebuild_date(l, proxy, found);
+    else
+        copy_compare(l, entry, found);
     warm_release(entry);
 }
 
@@ -235,7 +289,11 @@ void identity_learn(struct worker *w, const struct repo *proxy, const struct fil
     l->worker = w;
     l->repo = repo_ref_of(proxy);
     l->path = arena_strdup(&l->arena, want->path);
+    l->url_path = arena_strdup_or_null(&l->arena, want->url_path);
+    l->other_url_path = arena_strdup_or_null(&l->arena, want->other_url_path);
+    l->caller = caller;
     l->named_by_index = want->named_by_index;
+    l->is_named_by_path = want->is_named_by_path;
     l->index_decides = want->named_by_index || (!want->index_optional && !want->expected.kinds);
     l->done = done;
     l->arg = arg;

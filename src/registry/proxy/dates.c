@@ -283,3 +283,47 @@ void dates_learn(struct source *s, void (*done)(struct source *s))
     d->done = done;
     dates_want(d);
 }
+
+/* --- a single date --- */
+
+struct single_date { /* a follower; malloc'ed */
+    struct follower follower;
+    struct worker *worker;
+    int64_t repo_id;
+    const char *path;
+    date_cb *done;
+    void *arg;
+};
+
+static void on_single_wake(struct follower *f)
+{
+    const struct single_date s = *(struct single_date *)f;
+    struct document_date date = { .path = s.path };
+    struct flight_view v;
+
+    flight_look(f, &v);
+    if (!v.over)
+        return;
+    flight_leave(f);
+    if (v.outcome.err != ERR_NOT_FOUND)
+        (void)date_row(s.worker->reader, s.repo_id, &date);
+    s.done(date.released_ms, s.arg);
+}
+
+void date_learn(struct worker *w, struct arena *a, const struct repo *proxy, const struct file_want *file,
+                uint64_t caller, date_cb *done, void *arg)
+{
+    struct document_date date = { .path = file->path };
+    struct flight_order o = { .file = *file, .caller = caller, .date = true };
+
+    if (date_row(w->reader, proxy->id, &date)) {
+        done(date.released_ms, arg);
+        return;
+    }
+    struct single_date *s = malloc(sizeof *s);
+    check(s != NULL);
+    *s = (struct single_date){ { .wake = on_single_wake },  w,    proxy->id,
+                               arena_strdup(a, file->path), done, arg };
+    o.file.path = date_path(a, file->path);
+    flight_join(w, proxy, &o, &s->follower);
+}

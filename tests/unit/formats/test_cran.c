@@ -13,7 +13,7 @@ static void names_and_versions_follow_the_rules_of_r(void **state)
     static const char *const bad_names[] = { "",    "a",   "1a",  ".a",  "a.",
                                              "a-b", "a_b", "a b", "a/b", "gr\xc3\xbcn" };
     static const char *const bad_versions[] = { "",     "1",    "1.",       ".1",  "1..2",
-                                                "1.0a", "v1.0", "1.0-rc.1", "1_0", "1.12345678901" };
+                                                "1.0a", "v1.0", "1.0-rc.1", "1_0", "1.2147483648" };
 
     assert_true(cran_name_valid("R6") && cran_name_valid("data.table"));
     assert_true(cran_version_valid("0.1") && cran_version_valid("2023.09-18.9000"));
@@ -70,15 +70,20 @@ static void every_address_of_a_file_gives_one_stored_path(void **state)
 
 static void dependencies_are_checked(void **state)
 {
-    static const char *const good[] = { "", "lib", "R (>= 4.1.0), lib(>1.0-2),", "R ( >= r56550 )",
-                                        "a.b (!= 1)" };
-    static const char *const bad[] = { "a b",       "R (4.1)",   "R (>= )",   "R (>= 4.x)",
-                                       "R (>= 4.)", "R (= 4.1)", "R (>= 4.1", "a | b" };
+    static const char *const good[][2] = { { "", "" },
+                                           { "lib", "lib" },
+                                           { "R (>= 4.1.0), lib(>1.0-2),", "R (>= 4.1.0), lib (> 1.0-2)" },
+                                           { "R ( >=2147483647.0 )", "R (>= 2147483647.0)" },
+                                           { "a.b (!= 1)", "a.b (!= 1)" } };
+    static const char *const bad[] = {
+        "a b",       "R (4.1)",   "R (>= )", "R (>= 4.x)",    "R (>= 4.)",
+        "R (= 4.1)", "R (>= 4.1", "a | b",   "R (>= r56550)", "R (>= 4.2147483648)"
+    };
 
     for (size_t i = 0; i < COUNT(good); i++)
-        assert_true(cran_dependencies_valid(good[i]));
+        assert_string_equal(cran_dependencies_canonical(&arena, good[i][0]), good[i][1]);
     for (size_t i = 0; i < COUNT(bad); i++)
-        assert_false(cran_dependencies_valid(bad[i]));
+        assert_null(cran_dependencies_canonical(&arena, bad[i]));
 }
 
 static void a_damaged_entry_does_not_hide_the_next_one(void **state)

@@ -177,6 +177,23 @@ def test_a_rebuilt_package_replaces_the_cached_one(place, tmp_path):
         place.admin.must("GET", f"/repositories/{place.proxy}/tree")
 
 
+@pytest.mark.parametrize("first", ["index", "file"])
+def test_a_cached_build_stays_until_the_next_one_is_old_enough(place, tmp_path, first):
+    reader = Reader(place.admin, tmp_path, place.group)
+    for content, days, cooldown, served in [
+        ("first", 30, "P7D", "first"),
+        ("the second build", 3, "P7D", "first"),
+        ("the second build", 3, "P2D", "the second build"),
+    ]:
+        place.configure_proxy(cooldown={"duration": cooldown})
+        data = package("make", "4.1-r0", content)
+        place.up.add("x86_64/make-4.1-r0.apk", data, days)
+        place.up.add(f"x86_64/{INDEX}", index_of(entry("make", "4.1-r0", data)))
+        if first == "file":
+            place.get(place.group, "x86_64/make-4.1-r0.apk")
+        assert reader.fetch(place.group) == reader.fetch(place.group) == {"make-4.1-r0": served}
+
+
 def test_the_key_of_a_repository_with_a_long_name_is_found(admin, tmp_path):
     name = "a" * 120
     admin.must("PUT", f"/repositories/{name}", {"repo": {"type": "apk", "storage": "default"}})

@@ -14,6 +14,7 @@ from workstation import Workstation
 
 INDEX = "src/contrib/PACKAGES.gz"
 WINDOWS, MACOS = "bin/windows/contrib/4.5", "bin/macosx/big-sur-arm64/contrib/4.5"
+PUBLISHED = "Published: 2024-01-01 10:00:00 UTC\n"
 
 
 @pytest.fixture(name="cran")
@@ -151,6 +152,56 @@ def test_entries_that_would_break_r_are_left_out(cran):
     assert listed(cran, cran.group) == ["lib 1.0"]
 
 
+def test_r_can_read_every_dependency_that_is_listed(cran, tmp_path):
+    spellings = "R (>=3.5.0)", "R(>=3.5.0)", "R ( >= 3.5.0 )"
+    unreadable = "R (>= r1.2)", "R (>= r56550)", "R (>= 3.2147483648)"
+    index = "".join(f"Package: up{n}\nVersion: 1.0\nDepends: {depends}\n\n"
+                    for n, depends in enumerate(spellings + unreadable))
+    offer_index(cran, f"{index}Package: up0\nVersion: 9999999999.0\n")
+    for n, depends in enumerate(spellings + unreadable):
+        data = package(f"own{n}", "1.0", more=f"Depends: {depends}\n")
+        put(cran, "src/contrib/", data, 201 if depends in spellings else 400)
+    put(cran, "src/contrib/", package("own0", "9999999999.0"), 400)
+    assert available(cran, tmp_path) == "own0 1.0 own1 1.0 own2 1.0 up0 1.0 up1 1.0 up2 1.0"
+
+
+def offer_build(cran, path, content, days, more=""):
+    """Returns the file, and its entry's checksum."""
+    data = (windows_binary if path.endswith(".zip") else package)("lib", "1.0", content)
+    md5 = hashlib.md5(data).hexdigest()
+    offer(cran, path, data, days)
+    offer_index(cran, f"Package: lib\nVersion: 1.0\nMD5sum: {md5}\n{more}", path.rpartition("/")[0])
+    return data, md5
+
+
+def test_a_binary_does_not_have_the_date_of_its_source(cran):
+    cran.configure_proxy(cooldown=WEEK)
+    offer_build(cran, f"{WINDOWS}/lib_1.0.zip", "new", 1, PUBLISHED)
+    assert listed(cran, cran.group, WINDOWS) == []
+    cran.get(cran.group, f"{WINDOWS}/lib_1.0.zip", 403)
+
+
+@pytest.mark.parametrize("first", ["index", "file"])
+@pytest.mark.parametrize("path, more", [
+    (f"{WINDOWS}/lib_1.0.zip", ""), (f"{WINDOWS}/lib_1.0.zip", PUBLISHED),
+    ("src/contrib/lib_1.0.tar.gz", PUBLISHED),
+], ids=["undated", "binary", "source"])
+def test_a_cached_build_stays_until_the_next_one_is_old_enough(cran, path, more, first):
+    def served():
+        if first == "file":
+            cran.get(cran.group, path)
+        (entry,) = entries(cran.get(cran.group, f"{path.rpartition('/')[0]}/PACKAGES").body)
+        return cran.get(cran.group, path).body, entry["MD5sum"]
+
+    cran.configure_proxy(cooldown=WEEK)
+    old = offer_build(cran, path, "old", 30, more)
+    assert served() == old
+    new = offer_build(cran, path, "new", 3, more)
+    assert served() == served() == old
+    cran.configure_proxy(cooldown={"duration": "P2D"})
+    assert served() == served() == new
+
+
 def test_each_binary_folder_has_its_own_index(cran):
     assert listed(cran, cran.group, WINDOWS) == []
     offer_index(cran, "Package: lib\nVersion: 9.0\n\nPackage: other\nVersion: 1.0\n", WINDOWS)
@@ -198,9 +249,9 @@ def test_a_rejected_upload_is_told_why(cran, path, data, advice):
     assert listed(cran, cran.hosted) == []
 
 
-@pytest.mark.parametrize(
-    "own", ['if (interactive()) {\n  options(prompt = "R> ")\n}\n', "options(\n  digits = 4\n)\n"], ids=["if", "call"]
-)
+@pytest.mark.parametrize("own", [
+    'if (interactive()) {\n  options(prompt = "R> ")\n}\n', "options(\n  digits = 4\n)\n",
+], ids=["if", "call"])
 def test_the_lines_of_setup_run_last(cran, tmp_path, own):
     def repositories():
         return w.run("""Rscript --no-site-file -e 'cat(getOption("repos"))'""").split()
