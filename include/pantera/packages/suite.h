@@ -149,6 +149,10 @@ struct suite_entry {
     const char *text;        /* for our index, with everything that separates it from the next entry */
     size_t size;
 };
+/* Tells which names a member's packages must not provide. */
+struct suite_names {
+    bool (*is_protected)(const struct suite_names *names, const char *name);
+};
 struct suite_joint {                /* static const */
     struct document_kind document;  /* { SUITE_JOINT(name) } */
     struct document_kind table;     /* { SUITE_TABLE(name) } */
@@ -174,6 +178,10 @@ struct suite_joint {                /* static const */
     /* Whether a stored file's entry belongs in this index. `text` begins with a line that has its key.
      * NULL: every entry does. */
     bool (*belongs)(const char *index, const char *text);
+    /* For clients that install a package in place of a name that it provides. Returns the entry's text
+     * without the protected ones among those names, or NULL if it has none. Optional. */
+    const char *(*strip_provides)(struct arena *a, const char *text, size_t size,
+                                  const struct suite_names *names);
 
     /* For clients that read a single index and no root document (SUITE_SINGLE). The index then stands in the
      * place of the root: `name` gives the name of the index, and `parts` lists an upstream's document as its

@@ -7,6 +7,12 @@
 
 #include "pantera/registry/document.h"
 
+/* True if `source` must not offer another package as a substitute for `name`, because that name is hosted or
+ * denied. A proxy's allowlist does not count: it lists packages, and not the virtual names that they provide.
+ * The arguments are those of name_rules_allow. Pure. */
+bool name_rules_protect(const char *rules, const struct document_source *source, const char *name,
+                        bool hosted);
+
 /* For a list of names without versions, which index_admit (admit.h) cannot describe.
  * True if a catalog may list `package` from `source`. Otherwise it treats the entry as absent, so that
  * another member can supply the package. `rules` come from registry_name_rules, and end at a line break.

@@ -71,6 +71,8 @@ void apk_root_read(struct arena *a, const char *root, const char *place, struct 
 /* --- entry.c --- */
 
 bool apk_entry_next(struct arena *a, const char *place, const char **at, struct suite_entry *ret);
+const char *apk_strip_provides(struct arena *a, const char *text, size_t size,
+                               const struct suite_names *names);
 
 /* --- index.c --- */
 

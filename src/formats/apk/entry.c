@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "src/formats/apk/apk.h"
 
@@ -108,4 +109,48 @@ bool apk_entry_next(struct arena *a, const char *place, const char **at, struct 
                                  .text = begin,
                                  .size = (size_t)(end - begin) };
     return true;
+}
+
+/* --- provided names --- */
+
+/* Adds the line "p:WORD WORD" without its protected words, unless none is left. apk reads each word as
+ * [!]NAME[@TAG][OPERATOR VERSION]. Returns whether a word was left out. */
+static bool provides_add(struct arena *a, const char *line, const struct suite_names *names,
+                         struct strbuf *ret)
+{
+    bool is_changed = false, is_empty = true;
+    size_t length;
+
+    for (const char *word = line + strlen("p:"); *word && *word != '\n';
+         word += length + strspn(word + length, " ")) {
+        const char *name = word + (*word == '!');
+        length = strcspn(word, " \n");
+        if (names->is_protected(names, arena_strndup(a, name, strcspn(name, "@<>=~ \n")))) {
+            is_changed = true;
+        } else if (length) {
+            strbuf_puts(ret, is_empty ? "p:" : " ");
+            strbuf_add(ret, word, length);
+            is_empty = false;
+        }
+    }
+    if (!is_empty)
+        strbuf_puts(ret, "\n");
+    return is_changed;
+}
+
+/* apk takes these names from the index, and does not compare them with those in the package. */
+const char *apk_strip_provides(struct arena *a, const char *text, size_t size,
+                               const struct suite_names *names)
+{
+    struct strbuf entry = strbuf_in(a);
+    bool is_changed = false;
+
+    for (const char *line = text, *next; line < text + size; line = next) {
+        next = line + strcspn(line, "\n") + 1;
+        if (*line != 'p')
+            strbuf_add(&entry, line, (size_t)(next - line));
+        else if (provides_add(a, line, names, &entry))
+            is_changed = true;
+    }
+    return is_changed ? entry.text : NULL;
 }

@@ -149,6 +149,7 @@ const struct suite_joint apk_joint = {
     .name = place_of,
     .parts = parts_list,
     .next = apk_entry_next,
+    .strip_provides = apk_strip_provides,
     .write = index_write,
     .unpack = index_unpack,
     .verify = apk_verify,

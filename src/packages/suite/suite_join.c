@@ -17,6 +17,7 @@
 #include "pantera/base/text.h"
 #include "pantera/packages/gzip.h"
 #include "pantera/registry/admit.h"
+#include "pantera/registry/denied.h"
 #include "pantera/registry/recall.h"
 #include "src/packages/suite/suite_blocks.h"
 #include "src/packages/suite/suite_build.h"
@@ -125,6 +126,29 @@ static void block_add(struct index_file *f, const struct suite_block *block)
     packed_add(f, block->packed, block->packed_size);
 }
 
+struct member_names {
+    struct suite_names names;
+    const struct join *join;
+    const struct document_source *source;
+};
+
+static bool is_protected(const struct suite_names *names, const char *name)
+{
+    const struct member_names *m = (const struct member_names *)names;
+
+    return name_rules_protect(m->join->rules, m->source, name,
+                              json_object_get(m->join->hosted, name) != NULL);
+}
+
+/* The text of an entry without the protected names that it provides. NULL: it stays as it is. */
+static const char *entry_stripped(const struct join *j, const struct document_source *s, const char *text,
+                                  size_t size, struct arena *a)
+{
+    const struct member_names m = { { is_protected }, j, s };
+
+    return j->kind->strip_provides && j->rules ? j->kind->strip_provides(a, text, size, &m.names) : NULL;
+}
+
 static bool is_taken(struct index_file *f, const struct document_source *s, const struct suite_entry *e,
                      struct arena *a)
 {
@@ -168,11 +192,13 @@ static void take_recalled(struct index_file *f, const struct document_source *s)
         if (!*text || !index_admit(&to, s, &recalled).allowed)
             continue;
         json_object_set_new_nocheck(f->join->seen, key, json_true());
-        text_add(f, text + 1, strlen(text + 1));
+        const char *stripped = entry_stripped(f->join, s, text + 1, strlen(text + 1), q->arena);
+        text = stripped ? stripped : text + 1;
+        text_add(f, text, strlen(text));
     }
 }
 
-/* Copies the whole block, unless an entry is left out. */
+/* Copies the whole block, unless an entry is left out or changed. */
 static void take_block(struct index_file *f, const struct document_source *s, struct suite_block *block)
 {
     const char *taken = block->text; /* the entries from here on are taken, but not added yet */
@@ -180,11 +206,15 @@ static void take_block(struct index_file *f, const struct document_source *s, st
     struct arena a;
 
     arena_init(&a);
-    for (struct suite_entry e; suite_block_entry(block, &e, &download); arena_reset(&a))
-        if (!is_taken(f, s, &e, &a)) {
-            text_add(f, taken, (size_t)(e.text - taken));
-            taken = e.text + e.size;
-        }
+    for (struct suite_entry e; suite_block_entry(block, &e, &download); arena_reset(&a)) {
+        const char *replacement =
+            is_taken(f, s, &e, &a) ? entry_stripped(f->join, s, e.text, e.size, &a) : "";
+        if (!replacement)
+            continue;
+        text_add(f, taken, (size_t)(e.text - taken));
+        text_add(f, replacement, strlen(replacement));
+        taken = e.text + e.size;
+    }
     arena_release(&a);
     if (taken == block->text)
         block_add(f, block);

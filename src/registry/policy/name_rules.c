@@ -86,7 +86,8 @@ static bool group_allows(const char *rules, const char *package, bool hosted)
     return allowed || !hosted;
 }
 
-static bool proxy_denies(const char *rules, const struct document_source *source, const char *package)
+static bool proxy_denies(const char *rules, const struct document_source *source, const char *package,
+                         bool with_allowlist)
 {
     char pattern[LIMIT_PATH + 1];
     size_t name_length = strlen(source->repo);
@@ -96,6 +97,8 @@ static bool proxy_denies(const char *rules, const struct document_source *source
         const char *proxy = rules + 1;
         end = strchr(rules, '\t');
         if (strncmp(proxy, source->repo, name_length) != 0 || proxy[name_length] != ' ')
+            continue;
+        if (*rules == 'o' && !with_allowlist)
             continue;
         const char *text = proxy + name_length + 1;
         is_limited = *rules == 'o';
@@ -113,5 +116,13 @@ static bool proxy_denies(const char *rules, const struct document_source *source
 bool name_rules_allow(const char *rules, const struct document_source *source, const char *package,
                       bool hosted)
 {
-    return source->is_own || (!proxy_denies(rules, source, package) && group_allows(rules, package, hosted));
+    return source->is_own ||
+           (!proxy_denies(rules, source, package, true) && group_allows(rules, package, hosted));
+}
+
+bool name_rules_protect(const char *rules, const struct document_source *source, const char *name,
+                        bool hosted)
+{
+    return !source->is_own &&
+           (proxy_denies(rules, source, name, false) || !group_allows(rules, name, hosted));
 }

@@ -167,6 +167,31 @@ def test_an_entry_that_apk_would_misread_is_left_out(place):
     assert listed(place, place.group) == ["good-1-r0"]
 
 
+def test_an_upstream_cannot_provide_a_protected_name(place):
+    def provided():
+        index = place.get(place.group, f"{MAIN}/x86_64/{INDEX}").body
+        return {fields["P"]: fields.get("p") for fields in entries(index)}
+
+    data = package("other", "1-r0")
+    words = "ours=9-r0 so:libz.so.1=1  acme-a corp-a>1 ours@edge !ours ours2"
+    text = entry("other", "1-r0", data, more=f"p:{words}\n")
+    text += entry("only", "1-r0", GOOD, more="p:ours\np:ours=2\n")
+    place.up.add(f"{MAIN}/x86_64/other-1-r0.apk", data, 30)
+    place.up.add(f"{MAIN}/x86_64/{INDEX}", index_of(text))
+    assert provided()["other"] == words
+    assert upload(place, f"{MAIN}/", package("ours", "1-r0", more="provides = acme-a\n")).status == 201
+    place.configure_group(deny_upstream=["acme-*"])
+    place.configure_proxy(deny_upstream=["corp-*"], only_upstream=["other", "only"], cooldown=WEEK)
+    place.up.add(f"{MAIN}/x86_64/only-1-r0.apk", GOOD, 30)
+    wanted = {"ours": "acme-a", "other": "so:libz.so.1=1 ours2"}
+    assert provided() == wanted | {"only": None}
+
+    place.get(place.group, f"{MAIN}/x86_64/other-1-r0.apk")
+    place.admin.must("GET", f"/repositories/{place.proxy}/tree")  # waits until the file is stored
+    offer(place, {("other", "2-r0"): 1})
+    assert provided() == wanted, "also while a replaced version stays listed"
+
+
 def test_a_rebuilt_package_replaces_the_cached_one(place, tmp_path):
     reader = Reader(place.admin, tmp_path, place.group)
     for content in "first", "the second build":
