@@ -248,6 +248,7 @@ def import_file(client, kind, path, data, created_ms=None):
         headers["X-Pantera-Artifact-Created"] = str(created_ms)
     r = client.repo("PUT", f"/.import/{path}", data, headers)
     assert r.status in (200, 201), r
+    return r
 
 
 class Patient(Client):

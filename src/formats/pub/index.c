@@ -29,6 +29,8 @@ static bool entry_is_usable(const json_t *entry, const char *package)
         return false;
     if (digest && !digests_of_sha256(digest).kinds)
         return false;
+    if (pub_requirements_check(pubspec, &(struct why){ "" }) != OK)
+        return false;
     return *json_get_text(entry, "archive_url") && strcmp(json_get_text(pubspec, "name"), package) == 0 &&
            pub_version_compare(version, declared) == 0;
 }
@@ -148,7 +150,7 @@ static enum err list_render(const struct document_request *q, const struct relea
             latest = r;
     }
     if (!latest)
-        return fail(why, ERR_NOT_FOUND, "the upstream lists no valid version of '%.100s'", q->package);
+        return fail(why, ERR_NOT_FOUND, "'%.100s' has no valid version", q->package);
     (void)buf_puts(ret, "],\"latest\":");
     entry_write(q, latest, ret);
     answer->content_type = PUB_JSON;

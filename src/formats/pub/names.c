@@ -2,6 +2,7 @@
 /* Names, versions and version constraints of Dart packages. Dart's versions differ from semver.org in two
  * ways: numbers can have leading zeros, and the build suffix counts, so 1.0.0+1 is newer than 1.0.0. */
 #include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "src/formats/common/semver.h"
@@ -136,4 +137,17 @@ bool pub_constraint_valid(const char *constraint)
         at = after_blanks(at);
     } while (*at);
     return true;
+}
+
+bool pub_constraint_requires(const char *constraint, int major, int minor)
+{
+    for (const char *at = constraint; at && (at = strpbrk(at, "<" DIGITS)); at = version_end(at)) {
+        bool is_upper_bound = *at == '<';
+        char *dot;
+        at += strcspn(at, DIGITS);
+        long long first = strtoll(at, &dot, 10), second = strtoll(dot + 1, NULL, 10);
+        if (!is_upper_bound && (first > major || (first == major && second >= minor)))
+            return true;
+    }
+    return false;
 }

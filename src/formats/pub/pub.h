@@ -17,8 +17,14 @@ bool pub_version_valid(const char *version);
 const char *pub_version_key(struct arena *a, const char *version);
 int pub_version_compare(const char *a, const char *b);
 bool pub_constraint_valid(const char *constraint);
+/* Whether a valid constraint has a lower bound of MAJOR.MINOR or later. */
+bool pub_constraint_requires(const char *constraint, int major, int minor);
 const char *pub_archive_name(struct arena *a, const char *package, const char *version);
 const char *pub_archive_path(struct arena *a, const char *package, const char *version);
+
+/* --- requirements.c --- */
+/* BAD_REQUEST: the client cannot read the pubspec's `environment` or `dependencies`. */
+enum err pub_requirements_check(const json_t *pubspec, struct why *why);
 
 /* --- pubspec.c --- */
 enum err pub_inspect(struct upload *u, int fd, struct why *why);

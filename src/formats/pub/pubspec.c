@@ -43,47 +43,7 @@ static enum err pubspec_read(struct upload *u, int fd, json_t **ret, struct why 
     return e;
 }
 
-static enum err constraint_check(const char *name, const json_t *constraint, struct why *why)
-{
-    if (!constraint || json_is_null(constraint))
-        return OK;
-    if (json_is_string(constraint) && pub_constraint_valid(json_string_value(constraint)))
-        return OK;
-    return fail(why, ERR_BAD_REQUEST,
-                "pubspec.yaml has an invalid version constraint for '%.64s'; use one such as ^1.2.3 or "
-                "'>=1.2.3 <2.0.0'",
-                name);
-}
-
-/* A dependency is a constraint, or a mapping with its source and perhaps a constraint. */
-static enum err dependency_check(const char *name, const json_t *dependency, struct why *why)
-{
-    if (json_object_get(dependency, "path"))
-        return fail(why, ERR_BAD_REQUEST,
-                    "the dependency '%.64s' is a local path, which users of the package do not have; publish "
-                    "it, and depend on its version",
-                    name);
-    if (json_is_object(dependency))
-        return constraint_check(name, json_object_get(dependency, "version"), why);
-    return constraint_check(name, dependency, why);
-}
-
-static enum err section_check(const json_t *pubspec, const char *key, struct why *why)
-{
-    json_t *section = json_object_get(pubspec, key), *value;
-    const char *name;
-
-    if (section && !json_is_null(section) && !json_is_object(section))
-        return fail(why, ERR_BAD_REQUEST, "'%s' in pubspec.yaml must map names to version constraints", key);
-    json_object_foreach (section, name, value) {
-        enum err e = dependency_check(name, value, why);
-        if (e != OK)
-            return e;
-    }
-    return OK;
-}
-
-static enum err pubspec_check(const struct upload *u, const json_t *pubspec, struct why *why)
+static enum err pubspec_check(struct upload *u, const json_t *pubspec, struct why *why)
 {
     const char *name = json_get_text(pubspec, "name"), *version = json_get_text(pubspec, "version");
 
@@ -94,10 +54,12 @@ static enum err pubspec_check(const struct upload *u, const json_t *pubspec, str
                     name, PUB_NAME_MAX);
     if (!pub_version_valid(version))
         return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a valid version; use one such as 1.2.3", version);
-    if (u->imported) /* Another registry has accepted it, so lock files may name it. */
-        return OK;
-    enum err e = section_check(pubspec, "environment", why);
-    return e != OK ? e : section_check(pubspec, "dependencies", why);
+    enum err e = pub_requirements_check(pubspec, why);
+    if (e == OK || !u->imported)
+        return e;
+    /* Another registry has accepted the archive, so it is kept. */
+    u->omitted = arena_printf(&u->arena, "this version is stored but not listed, because %s", why->text);
+    return OK;
 }
 
 enum err pub_inspect(struct upload *u, int fd, struct why *why)
@@ -117,9 +79,10 @@ enum err pub_inspect(struct upload *u, int fd, struct why *why)
     u->release.version = version;
     u->release.key = pub_version_key(a, version);
     u->release.summary = json_string_at(pubspec, "description");
-    u->release.entry =
-        json_text(a, json_pack("{s:s, s:O, s:s, s:s}", "version", version, "pubspec", pubspec,
-                               "archive_sha256", digest, "published", clock_rfc3339(u->released_ms, time)));
+    u->release.entry = u->omitted ? ""
+                                  : json_text(a, json_pack("{s:s, s:O, s:s, s:s}", "version", version,
+                                                           "pubspec", pubspec, "archive_sha256", digest,
+                                                           "published", clock_rfc3339(u->released_ms, time)));
     upload_name(u, pub_archive_name(a, u->package, version), "application/gzip");
     return OK;
 }

@@ -168,6 +168,7 @@ def test_dart_is_redirected_to_the_reason_of_a_rejection(place):
 def test_the_entry_has_each_kind_of_dependency(place):
     text = (
         PUBSPEC
+        + "environment: {sdk: ^3.0.0}\n"
         + "dependencies:\n  a:\n  b: {sdk: flutter}\n  c: {hosted: 'https://x.example', version: any}\n"
     )
     assert place.admin.repo(*upload(place.hosted, tarred({"pubspec.yaml": text}))).status == 204
@@ -178,8 +179,65 @@ def test_the_entry_has_each_kind_of_dependency(place):
     }
 
 
+def depending(dependency, sdk="^3.0.0"):
+    return {"environment": {"sdk": sdk}, "dependencies": {"dep": dependency}}
+
+
+OLD_SDK, SERVER, GIT = ">=2.12.0 <3.0.0", "https://x.example", "https://x.example/a.git"
+UNREADABLE = [
+    {"dependencies": {"foo-bar": "any"}},
+    {"dependencies": {"foo.": "any"}},
+    {"dependencies": {"lib": "any"}},
+    {"environment": {"sdk": {"version": "^3.0.0"}}},
+    {"environment": {"sdk": "^3.0.0", "dart": "^3.0.0"}},
+    depending("^1.2"),
+    depending({"path": "../dep"}),
+    depending({"git": 12}),
+    depending({"git": "../dep"}),
+    depending({"git": {"url": GIT, "ref": []}}),
+    depending({"git": {"url": GIT, "path": "../dep"}}),
+    depending({"hosted": 3}),
+    depending({"hosted": "x.example"}),
+    depending({"hosted": {"url": "https://me@x.example"}}),
+    depending({"hosted": SERVER}, OLD_SDK),
+    depending({"hosted": {"url": SERVER}}, OLD_SDK),
+    depending({"sdk": None}),
+    depending({"sdk": "flutter", "hosted": SERVER}),
+]
+READABLE = [
+    {"environment": None, "dependencies": None},
+    {"environment": {"sdk": OLD_SDK, "flutter": None, "fuchsia": "any"}},
+    {"dependencies": {"Old.Name_2": ">= 1.0.0<2.0.0"}, "dev_dependencies": {"a-b": {"path": 3}}},
+    depending({}),
+    depending({"hosted": None, "version": None}),
+    depending({"hosted": "dep"}, OLD_SDK),
+    depending({"hosted": {"name": "dep", "url": SERVER, "more": 1}}, OLD_SDK),
+    depending({"hosted": SERVER}, "<4.0.0 >=2.15.0-0"),
+    depending({"git": "git@x.example:a.git"}),
+    depending({"git": {"url": "git://x.example/a.git", "ref": None, "path": "a/b"}, "version": "any"}),
+    depending({"unknown": 3}),
+]
+
+
+@pytest.mark.parametrize("way", ["upload", "import", "upstream"])
+def test_only_versions_whose_requirements_dart_can_read_are_listed(place, way):
+    cases = {f"1.0.{n}": keys for n, keys in enumerate(READABLE + UNREADABLE)}
+    if way == "upstream":
+        entries = [offer(place.up, "lib", version, **keys) for version, keys in cases.items()]
+        offer_list(place.up, "lib", entries)
+    for version, keys in cases.items():
+        if way == "upload":
+            assert publish(place, "lib", version, **keys).status == (204 if keys in READABLE else 400), keys
+        if way == "import":
+            path, data = f"packages/lib/versions/{version}.tar.gz", archive("lib", version, **keys)
+            answer = import_file(place.admin, "pub", f"{place.hosted}/{path}", data)
+            assert ("not listed" in answer.json().get("omitted", "")) == (keys in UNREADABLE), keys
+            assert place.get(place.hosted, path).body == data
+    assert [cases[version] for version in versions(place, place.group)] == READABLE
+
+
 def test_an_import_keeps_what_another_registry_has_accepted(place):
-    data = archive("OldLib", "0.1.0", dependencies={"dep": {"path": "../dep"}})
+    data = archive("OldLib", "0.1.0")
     import_file(
         place.admin, "pub", f"{place.hosted}/packages/OldLib/versions/0.1.0.tar.gz", data, 1612325106000
     )
