@@ -19,6 +19,8 @@ struct galaxy_release {
 /* Returns NULL unless both parts are valid. */
 const char *galaxy_package(struct arena *a, const char *namespace, const char *name);
 bool galaxy_version_valid(const char *version);
+/* Whether the client can read a range, such as "*" or ">=1.2,!=1.5.0". */
+bool galaxy_range_valid(struct arena *a, const char *range);
 /* "NAMESPACE/NAME", as URLs have it. */
 const char *galaxy_url_name(struct arena *a, const char *package);
 const char *galaxy_archive_name(struct arena *a, const char *package, const char *version);

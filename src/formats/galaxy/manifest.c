@@ -40,6 +40,36 @@ static enum err manifest_read(struct upload *u, int fd, json_t **ret, struct why
     return e;
 }
 
+/* The client can also take a dependency from Git or from a URL. Its version is then any Git reference. */
+static bool is_address(const char *name)
+{
+    return strncmp(name, "git+", strlen("git+")) == 0 || strncmp(name, "git@", strlen("git@")) == 0 ||
+           strncasecmp(name, "http://", strlen("http://")) == 0 ||
+           strncasecmp(name, "https://", strlen("https://")) == 0;
+}
+
+/* If the client cannot read a dependency, it gives up instead of trying an older version. */
+static enum err dependency_check(struct upload *u, const char *name, const json_t *range, struct why *why)
+{
+    const char *dot = strchr(name, '.');
+
+    if (!json_is_string(range))
+        return fail(why, ERR_BAD_REQUEST,
+                    "the version range of the dependency '%.100s' must be a string, such as '>=1.2.0' or '*'",
+                    name);
+    if (u->imported || is_address(name)) /* An imported version can be in use with --no-deps. */
+        return OK;
+    if (!dot || !galaxy_package(&u->arena, arena_strndup(&u->arena, name, (size_t)(dot - name)), dot + 1))
+        return fail(why, ERR_BAD_REQUEST,
+                    "the dependency '%.100s' is not a collection name; use NAMESPACE.NAME", name);
+    if (!galaxy_range_valid(&u->arena, json_string_value(range)))
+        return fail(why, ERR_BAD_REQUEST,
+                    "the dependency '%.100s' has an invalid version range; use one such as '>=1.2.0,<2.0.0' "
+                    "or '*', without spaces",
+                    name);
+    return OK;
+}
+
 static enum err collection_check(struct upload *u, const json_t *info, struct why *why)
 {
     const char *namespace = json_get_text(info, "namespace"), *name = json_get_text(info, "name");
@@ -57,12 +87,11 @@ static enum err collection_check(struct upload *u, const json_t *info, struct wh
         return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a valid version; use one such as 1.2.3", version);
     if (!json_is_object(dependencies))
         return fail(why, ERR_BAD_REQUEST, "'dependencies' in MANIFEST.json must map names to version ranges");
-    json_object_foreach (dependencies, dependency, range)
-        if (!json_is_string(range))
-            return fail(why, ERR_BAD_REQUEST,
-                        "the version range of the dependency '%.100s' must be a string, such as '>=1.2.0' or "
-                        "'*'",
-                        dependency);
+    json_object_foreach (dependencies, dependency, range) {
+        enum err e = dependency_check(u, dependency, range, why);
+        if (e != OK)
+            return e;
+    }
     return OK;
 }
 

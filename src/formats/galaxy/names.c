@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The names of Ansible collections and of their archives. */
+/* The names of Ansible collections and of their archives, their versions, and version ranges. */
 #include <ctype.h>
 #include <string.h>
 
@@ -25,6 +25,37 @@ const char *galaxy_package(struct arena *a, const char *namespace, const char *n
 bool galaxy_version_valid(const char *version)
 {
     return semver_valid(version) && strlen(version) <= GALAXY_VERSION_MAX;
+}
+
+/* In a range, a version can have fewer than three numbers. The client ignores what follows the third, up to a
+ * prerelease or a build. */
+static bool is_bound(struct arena *a, const char *text)
+{
+    const char *suffix = strpbrk(text, "-+");
+    int numbers = 0;
+
+    for (; numbers < 3 && isdigit((unsigned char)*text); numbers++) {
+        text += strspn(text, "0123456789");
+        text += *text == '.';
+    }
+    if (numbers == 0 || (numbers < 3 && *text && text != suffix))
+        return false;
+    return !suffix || semver_valid(arena_printf(a, "0.0.0%s", suffix));
+}
+
+bool galaxy_range_valid(struct arena *a, const char *range)
+{
+    char *rest = arena_strdup(a, range);
+
+    for (const char *item; (item = strsep(&rest, ","));) {
+        if (strspn(item, "<>=!") && item[1] == '=')
+            item += 2;
+        else if (strspn(item, "<>="))
+            item++;
+        if (strcmp(item, "*") != 0 && !is_bound(a, item))
+            return false;
+    }
+    return true;
 }
 
 const char *galaxy_url_name(struct arena *a, const char *package)

@@ -5,8 +5,11 @@ import contextlib
 import datetime
 import json
 
+import pytest
+
 from format_bench import WEEK
 from galaxy_kit import LONG_AGO, ansible_install, archive, installed, offer
+from pantera import PASSWORD
 from spread import Spread
 from upstream import Upstream
 from workstation import Workstation
@@ -72,3 +75,18 @@ def test_ansible_publishes_and_installs_through_a_group(make_cluster, s3, s3_pre
         first.run("rm -r ~/.ansible/collections && ansible-galaxy collection install acme.app")
         assert installed(first) == wanted | {"public.base": "1.0.0"}
         assert not [path for _, path, _ in up.log if "1.2.0" in path]
+
+
+@pytest.mark.parametrize("order", [("ansible", "r"), ("r", "ansible")], ids="-then-".join)
+def test_ansible_works_beside_a_client_that_uses_netrc(bench, tmp_path, order):
+    """The client sends the login in ~/.netrc instead of its own token."""
+    repos = {"ansible": f"{bench.repository('galaxy')} --publish", "r": bench.repository("cran")}
+    w = Workstation(tmp_path)
+    ansible_install(w)
+    w.env |= {"PANTERA_USER_NAME": "admin", "PANTERA_USER_PASS": PASSWORD}
+    w.env["PANTERA_URL"] = f"http://127.0.0.1:{bench.node.api_port}"
+    for client in order:
+        w.run(f"pantera setup {client} {repos[client]}")
+    w.write("lib.tar.gz", archive("acme.lib", "1.0.0"))
+    w.run("ansible-galaxy collection publish lib.tar.gz && ansible-galaxy collection install acme.lib")
+    assert installed(w) == {"acme.lib": "1.0.0"}

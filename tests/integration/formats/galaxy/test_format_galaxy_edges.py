@@ -151,6 +151,21 @@ def test_a_bad_upload_is_rejected_with_the_reason(place, reason):
     assert answer.status == 400 and reason in answer.json()["errors"][0]["detail"], answer
 
 
+READABLE_RANGES = ["*", "1.0.0", "=1", "==1.0.0-rc.1+b", ">=1.2,<2,!=1.5.0", ">=2.0-0", ">=*", ">1.0.0rc1"]
+UNREADABLE_RANGES = ["", "^1.0", "~=1.0", "1.*", "v1.0.0", ">= 1.0.0", ">=1.0, <2.0", ">=1.0,", "!1.0.0"]
+
+
+def test_an_upload_needs_dependencies_that_the_client_can_read(place):
+    good = [{"acme.dep": text} for text in READABLE_RANGES]
+    good += [{"git+https://x.example/a.git": "main"}, {"https://x.example/a.tar.gz": "*"}]
+    bad = [{"acme.dep": text} for text in UNREADABLE_RANGES]
+    bad += [{name: "*"} for name in ("foo", "a.b.c", "my-team.dep", "../dep")]
+    for n, dependencies in enumerate(good + bad):
+        data = archive("acme.lib", f"1.0.{n}", dependencies=dependencies)
+        answer = place.admin.repo(*upload(place.hosted, data))
+        assert answer.status == (202 if dependencies in good else 400), (dependencies, answer)
+
+
 def test_an_upload_must_have_its_announced_digest(place):
     answer = place.admin.repo(*upload(place.hosted, packed(GOOD), digest="ab" * 32))
     assert answer.status == 400 and b"sha256" in answer.body, answer
