@@ -171,6 +171,11 @@ static void put_answered(struct import_job *job, int status, const json_t *answe
             json_object_get(json_array_get(json_object_get(answer, "errors"), 0), "message"));
     if (!message)
         message = arena_printf(&job->arena, "HTTP %d", status);
+    if (status == 404 && strcmp(message, "no such endpoint") == 0)
+        message = arena_printf(&job->arena,
+                               "%s is the management API, which does not accept uploads; set --repo-url or "
+                               "PANTERA_REPO_URL to the address of the repository port",
+                               job->im->repo_url);
     if (status == 201 || (status == 200 && word && strcmp(word, "ALREADY_PRESENT") == 0))
         job_end(job, status == 201 ? IMPORT_CREATED : IMPORT_PRESENT,
                 json_string_value(json_object_get(answer, "omitted")));

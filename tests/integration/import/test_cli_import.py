@@ -126,6 +126,14 @@ def test_what_is_refused(node, tmp_path):
     assert written(node.admin()) == {}
 
 
+def test_the_option_for_another_repository_port_is_named(node, tmp_path):
+    (tmp_path / "source").mkdir()
+    (tmp_path / "source/a.txt").write_text("a")
+    node.admin().must("PUT", "/repositories/ports", {"repo": {"type": "file", "storage": "default"}})
+    r = run(node, str(tmp_path / "source"), "ports", PANTERA_REPO_URL="")
+    assert r.returncode and "set --repo-url" in r.stdout + r.stderr, r
+
+
 def test_killed_and_run_again(node, tmp_path):
     """kill -9 in the middle, twice; then all is there, and nothing was written twice."""
     admin = node.admin()
