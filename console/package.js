@@ -151,7 +151,7 @@ export async function packagePage([repository, name], query, reader) {
   const all = await get(base).catch((error) => error);
   if (all instanceof Error) return packageElsewhere(all, repository, name, query.get('version'));
   all.latest ??= '';  // files without a version have no latest one
-  if (query.get('view') === 'versions') {
+  if (query.get('view') === 'versions' && !all.images?.length) {
     return screen(
         {
           title: all.title,

@@ -20,6 +20,7 @@
 #include "pantera/format.h"
 #include "pantera/format/view.h"
 #include "pantera/meta/artifacts/artifact.h"
+#include "pantera/packages/model.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/offer.h"
 #include "pantera/registry/reach.h"
@@ -492,6 +493,20 @@ static void delete_body(struct http_request *req, json_t *body, bool tree)
         artifacts_remove(req, repo, path, tree, reply_changed);
 }
 
+/* A folder can have the name of a package, whose list of versions is stored elsewhere. */
+static void on_folder_purged(struct http_request *req, enum err e, const struct why *why)
+{
+    const struct repo *repo = registry_repo(worker_of(req)->registry, req->params[0]);
+    const struct package_model *model = repo ? package_model(repo->type) : NULL;
+    struct arena *a = &req->arena;
+
+    if (e || !model || !model->path || !may_repo(principal_of(req), repo->name, REPO_DELETE))
+        reply_changed(req, e, why);
+    else
+        registry_purge(req, repo, model->path(a, package_key(a, repo->type, req->context)), false,
+                       reply_changed);
+}
+
 /* Deletes what a proxy has cached, including the paths that it remembers as missing. */
 void cache_delete(struct http_request *req)
 {
@@ -501,10 +516,13 @@ void cache_delete(struct http_request *req)
 
     if (!repo || !(path = artifacts_query_path(req, PATH_ROOT_TOO)))
         return;
+    req->context = arena_strdup(&req->arena, path);
     if (repository_kind(repo) != REPO_PROXY)
         reply_refuse(req, fail_input(&why, repo->name, "'%.200s' is not a proxy", repo->name), &why);
+    else if (*path && json_flag_at(req->call->query, "tree"))
+        registry_purge(req, repo, path, true, on_folder_purged);
     else
-        registry_purge(req, repo, path, !*path || json_flag_at(req->call->query, "tree"), reply_changed);
+        registry_purge(req, repo, path, !*path, reply_changed);
 }
 
 void artifacts_delete(struct http_request *req)

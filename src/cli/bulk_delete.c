@@ -43,7 +43,8 @@ static int versions_delete(struct cli *cli, const char *package_path, const json
     const json_t *row, *answer = NULL;
 
     json_array_foreach (versions, i, row) {
-        const char *version = json_get_text(row, "version");
+        /* An image's tags go with its digest. */
+        const char *version = json_get_text(row, json_string_at(row, "digest") ? "digest" : "version");
         request = (struct cli_request){ .method = "DELETE",
                                         .path = arena_printf(a, "%s?version=%s", package_path,
                                                              cli_escape(cli, version)) };

@@ -279,7 +279,14 @@ static int version_change(struct cli *cli, char **argv, const char *method, cons
 
 int cli_package_delete(struct cli *cli, int argc, char **argv)
 {
-    if (strcmp(argv[2], "*") == 0 && !release_is_pattern(argv[1]))
+    bool is_whole = strcmp(argv[2], "*") == 0;
+
+    if (strchr(argv[2], '*') && (!is_whole || release_is_pattern(argv[1]))) {
+        cli_say("name one version, or use '*' for all versions of one package. To delete several versions, "
+                "select them in the console, or add a retention rule");
+        return CLI_USAGE;
+    }
+    if (is_whole)
         return package_delete_whole(cli, argv[0], argv[1]);
     if (release_is_pattern(argv[1]) || cli_option(cli, "dry-run"))
         return release_delete(cli, argv);

@@ -39,8 +39,20 @@ static bool are_in_same_folder(const char *a, const char *b)
 
 enum last_word { LAST_IS_SOURCE, LAST_IS_TARGET, LAST_IS_AMBIGUOUS };
 
+/* Without permission to read, the answer is yes, because that is the careful one. */
+static bool may_be_stored(const struct upload_plan *plan, const char *path)
+{
+    struct cli *cli = plan->cli;
+    const char *query =
+        arena_printf(&cli->arena, "/artifact?path=%s", percent_encode(&cli->arena, path, true));
+    int status;
+
+    json_decref(cli_call(cli, "GET", cli_path(cli, "repositories", plan->repository, query), NULL, &status));
+    return status != 404;
+}
+
 /* Scripts name the target after the files, where a shell's wildcard puts another file. */
-static enum last_word last_word_read(int count, char **words)
+static enum last_word last_word_read(const struct upload_plan *plan, int count, char **words)
 {
     const char *first = words[0], *last = words[count - 1];
     struct stat first_stat, last_stat;
@@ -49,13 +61,16 @@ static enum last_word last_word_read(int count, char **words)
         return LAST_IS_SOURCE;
     if (strcmp(first, "-") == 0)
         return LAST_IS_TARGET;
-    if (stat(last, &last_stat) != 0) /* After several files, it is more likely a mistyped one. */
-        return count == 2 || ends_with_slash(last) ? LAST_IS_TARGET : LAST_IS_SOURCE;
+    if (stat(last, &last_stat) != 0) /* It can also be a mistyped file, or a wildcard without a match. */
+        return (count == 2 && !strchr(last, '*')) || ends_with_slash(last) ? LAST_IS_TARGET : LAST_IS_SOURCE;
     if (count > 2 || stat(first, &first_stat) != 0 || S_ISDIR(first_stat.st_mode))
         return ends_with_slash(last) && !ends_with_slash(first) ? LAST_IS_AMBIGUOUS : LAST_IS_SOURCE;
     if (ends_with_slash(last) || strcmp(first, last) == 0)
         return LAST_IS_TARGET;
-    return S_ISREG(last_stat.st_mode) && are_in_same_folder(first, last) ? LAST_IS_SOURCE : LAST_IS_AMBIGUOUS;
+    /* Two neighbours usually come from a wildcard. But if the repository has a file with that name, a script
+     * may mean to replace it, and the local one is stale. */
+    bool are_neighbours = S_ISREG(last_stat.st_mode) && are_in_same_folder(first, last);
+    return are_neighbours && !may_be_stored(plan, last) ? LAST_IS_SOURCE : LAST_IS_AMBIGUOUS;
 }
 
 /* --- the plan --- */
@@ -147,7 +162,7 @@ static bool source_add(struct upload_plan *plan, const char *source, const char 
 static bool plan_make(struct upload_plan *plan, int count, char **words)
 {
     const char *target = cli_option(plan->cli, "to");
-    enum last_word last = target ? LAST_IS_SOURCE : last_word_read(count, words);
+    enum last_word last = target ? LAST_IS_SOURCE : last_word_read(plan, count, words);
 
     if (last == LAST_IS_AMBIGUOUS) {
         cli_say("'%s' exists on this machine, so it could be the target or something to upload. Name the "
@@ -229,6 +244,7 @@ static int file_upload(const struct upload_plan *plan, size_t index, const char 
     int code = cli_report(cli, &transfer.request, cli->result);
     if (json_string_at(cli->result, "omitted"))
         cli_say_tamed("warning: %s was stored without %s", file, json_get_text(cli->result, "omitted"));
+    json_object_set_new(cli->result, "path", json_string(path));
     if (code == CLI_OK)
         cli_done(cli, "Uploaded %s (%s) to '%s'%s.", from == stdin ? "standard input" : file,
                  cli_size_text(a, (double)transfer.sent), plan->repository,

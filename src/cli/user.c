@@ -234,11 +234,31 @@ static bool actions_edit(json_t *actions, const json_t *changed, bool is_added, 
         if (is_added && at == json_array_size(actions))
             json_array_append(actions, action);
         if (!is_added && json_array_remove(actions, at) != 0) {
-            cli_say("the role does not have %s=%s; nothing was changed", what, json_string_value(action));
+            cli_say(
+                "the role has no entry %s=%s, so nothing was changed. `pantera role show` lists its entries; "
+                "to narrow one with a wildcard, revoke it and grant what should stay",
+                what, json_string_value(action));
             return false;
         }
     }
     return true;
+}
+
+/* A repository's entry covers its patterns, and "*" covers all repositories. */
+static void broader_entries_warn(struct arena *a, const json_t *permissions, const char *what,
+                                 const json_t *revoked)
+{
+    const char *const broader[] = { arena_strndup(a, what, strcspn(what, "/")), "*" };
+    const json_t *action;
+    size_t i;
+
+    for (size_t k = 0; k < 2 && strncmp(what, "api_", strlen("api_")) != 0; k++) {
+        const json_t *actions = json_object_get(permissions, broader[k]);
+        json_array_foreach (revoked, i, action)
+            if (json_has_text(actions, json_string_value(action)) || json_has_text(actions, "*"))
+                cli_say("warning: the role still allows %s=%s, through its entry for '%s'", what,
+                        json_string_value(action), broader[k]);
+    }
 }
 
 /* The API replaces all permissions, so If-Match protects a change that somebody else makes meanwhile. */
@@ -268,6 +288,8 @@ static int role_edit(struct cli *cli, int argc, char **argv, bool is_added)
         if (json_array_size(json_object_get(permissions, what)) == 0)
             json_object_del(permissions, what);
     }
+    json_object_foreach (is_added ? NULL : changes, what, changed)
+        broader_entries_warn(a, permissions, what, changed);
     struct cli_request put = { .method = "PUT", .path = get.path, .text = json_text(a, json_incref(role)) };
     put.headers[0] = get.etag ? arena_printf(a, "If-Match: %s", get.etag) : NULL;
     return cli_transfer(cli, put);

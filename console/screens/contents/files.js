@@ -73,7 +73,10 @@ function columnsOf(place) {
 /** @type {(place: Place, folder: string, query: URLSearchParams) => Promise<HTMLElement>} */
 async function folderCard(place, folder, query) {
   const most = Number(query.get('rows')) || ROWS_AT_FIRST;
-  const {items: all, hasMore} = await entriesOf(place.name, folder, most);
+  const {items: all, hasMore} = await entriesOf(place.name, folder, most).catch((error) => {
+    if (error.status !== 404) throw error;
+    return {items: [], hasMore: false};  // A folder ends with its last file.
+  });
   await addFolderSizes(place, folder, all);
   const options = {
     label: t('files'),

@@ -112,9 +112,11 @@ async function askToDeleteVersions(place, entries) {
   const headers = deletionHeaders();
   const remove = (/** @type {Json} */ entry) =>
       deleteVersion(holderOf(entry), place.about.title, entry.version, headers);
+  const members = [...new Set(entries.map(holderOf))].filter((name) => name !== place.repository);
   const notes = await keepingNotes(entries.map(holderOf), place.reader);
   const box = dialog(
-      t('selection.ask delete', {n: number(entries.length)}), nameList(namesOf(entries)), notes,
+      t('selection.ask delete', {n: number(entries.length)}), nameList(namesOf(entries)),
+      members.length > 0 && notice('warn', t('versions.in group', {members: members.join(', ')})), notes,
       buttons(
           action(t('cancel'), () => box.close()),
           action(

@@ -77,7 +77,13 @@ function management(name, repo, readOnly, reader) {
   /** @type {(text: string, button: Content) => HTMLElement} */
   const line = (text, button) => row(h('span', {class: 'grow'}, t(text)), button);
   const may = (/** @type {string} */ what) => reader.may('api_repository_permissions', what);
+  const clearCache = async () => {
+    await call('DELETE', `${api}/cache`);
+    tell(t('cache cleared'));
+  };
   const lines = [
+    kindOf(repo.type) === 'proxy' && may('delete') && reader.mayRepo(name, 'delete') &&
+        line('about clear cache', carefully(t('clear cache'), t('ask.clear cache', {name}), clearCache)),
     may('update') &&
         line(
             'about read-only',

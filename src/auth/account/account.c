@@ -73,7 +73,8 @@ static void entrance_issue(struct http_request *req)
     int64_t days = s->asked.days;
     if (!e && days > policy.api_max_days)
         e = fail(&why, ERR_BAD_REQUEST,
-                 "a token's lifetime cannot exceed %lld days. An administrator can raise the limit with "
+                 "a token's lifetime cannot exceed %lld days. An administrator can raise the limit in the "
+                 "settings, or with "
                  "`pantera settings set jwt api_token_max_expiry_days=DAYS`",
                  (long long)policy.api_max_days);
     if (!e && days == DAYS_FOR_EVER && !policy.permanent)

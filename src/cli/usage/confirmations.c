@@ -16,7 +16,7 @@ static const struct {
     { "repo edit", "Updated the repository {1}." },
     { "repo delete", "Deleted the repository {1}." },
     { "repo rename", "Renamed the repository {1} to {2}." },
-    { "repo clear-cache", "Removed {2:all files} from the cache of {1}." },
+    { "repo clear-cache", "The cache of {1} no longer contains {2:any files}." },
     { "repo offline", "The proxy {1} is now offline." },
     { "repo online", "The proxy {1} is now online." },
     { "preset put", "Saved the preset {1}." },

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """`pantera api`, and the commands for everyday tasks that once needed the API."""
+import contextlib
 import datetime
 import json
 import re
@@ -72,6 +73,7 @@ def test_a_folder_and_a_whole_package_are_deleted_and_restored(cli, tmp_path):
     said = cli.err
     assert [row["name"] for row in cli.json("package", "list", "libs")] == ["ui-kit"]
     cli("package", "delete", "libs", "ui", "*", code=NOT_FOUND)
+    cli("package", "delete", "libs", "ui*", "*", code=USAGE)
     cli.err = said
     undo(cli)
     assert len(cli.json("package", "show", "libs", "ui")) == 3
@@ -93,6 +95,22 @@ def test_a_cache_is_cleared_in_part_or_as_a_whole(cli, node):
     assert not cli.json("file", "list", "mirror")
 
 
+@pytest.mark.parametrize("name", ["npm", "pypi"])
+def test_clearing_a_package_refreshes_its_versions(cli, node, name):
+    release = {"name": "lib", "version": "1.0.0", "dist": {"tarball": "lib-1.0.0.tgz"}}
+    file = {"filename": "lib-1.0.tar.gz", "url": "lib-1.0.tar.gz", "hashes": {}}
+    path, index = {"npm": ("lib", {"name": "lib", "versions": {"1.0.0": release}}),
+                   "pypi": ("lib/", {"meta": {"api-version": "1.0"}, "files": [file]})}[name]
+    folder = "simple/" if name == "pypi" else ""
+    with contextlib.closing(Upstream()) as upstream:
+        upstream.files[path] = json.dumps(index).encode()
+        cli("repo", "create", "mirror", f"{name}-proxy", "--remote", upstream.url, "--no-test")
+        for cleared, requests in (("other", 1), ("lib", 1), ("other", 2)):
+            assert node.admin().request(node.port, "GET", f"/mirror/{folder}{path}").status == 200
+            assert upstream.count(path) == requests
+            cli("repo", "clear-cache", "mirror", cleared)
+
+
 def test_single_permissions_are_granted_and_revoked(cli):
     cli("role", "put", "team", "libs=read,write", "libs/docs/**=delete", "api_user_permissions=read")
     cli("role", "disable", "team")
@@ -103,6 +121,9 @@ def test_single_permissions_are_granted_and_revoked(cli):
     cli("role", "grant", "team", "libs=raed", code=FAILED)
     cli("role", "revoke", "team", "images=read", "libs=delete")
     assert cli.json("role", "show", "team") == before
+    cli("role", "grant", "team", "*=read")
+    cli("role", "revoke", "team", "libs=read")
+    assert "still allows libs=read, through its entry for '*'" in cli.err
     cli("role", "grant", "none", "libs=read", code=NOT_FOUND)
 
 

@@ -37,6 +37,7 @@ MISTAKES = {
     "a.zip site": "--to",
     "a.zip b.zip out/": "--to",
     "a.zip b.zip c.zpi": "c.zpi: No such file",
+    "a.zip *.tar": "*.tar: No such file",
     "a.zip out/a.zip --to x/": "would both be stored as x/a.zip",
 }
 numbers = itertools.count()
@@ -89,6 +90,13 @@ def test_nothing_is_uploaded_unless_the_command_has_one_meaning(cli):
         cli("file", "upload", repository, *line.split(), code=USAGE)
         assert advice in cli.err, line
     assert not stored(cli, repository)
+
+
+def test_a_stale_local_file_does_not_replace_the_target_of_an_old_script(cli):
+    repository = new_repository(cli)
+    cli("file", "upload", repository, "c.zip", "--to", "b.zip")
+    cli("file", "upload", repository, "a.zip", "b.zip", code=USAGE)
+    assert "--to" in cli.err and stored(cli, repository) == {"b.zip": "c.zip"}
 
 
 def test_what_is_left_out_is_named_and_the_rest_is_uploaded(cli):
