@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """What scripts and monitoring use: commands and their options, configuration keys, and metrics."""
 import json
+import os
 import pathlib
 import re
 import subprocess
 
+from command_line import FORMER_OPTIONS
 from compat_compare import lost_members
-from pantera import ROOT
+from pantera import ROOT, binary
 
 # Commands whose exit code and JSON are compared, by the release that introduced them. MOCK is the mock's URL.
 # TOKEN is the id of an API token.
@@ -71,10 +73,18 @@ SETTING = re.compile(r'^(?:KEY|STORE|ENV)\("([^"]+)",\s*(\w+),(?:\s*[a-z][\w.]*,
 
 def older_commands(site, listed):
     """The help of the commands that still work, but that `pantera help` no longer lists."""
-    table = pathlib.Path(ROOT, "src/cli/older_commands.def").read_text(encoding="utf-8")
-    names = {" ".join(row) for row in re.findall(r'^CLI\("([^"]+)", "([^"]+)"', table, re.M)}
-    answers = [site.cli(f"help {name} --json") for name in names - {row["name"] for row in listed}]
-    return [json.loads(answer.stdout)["commands"][0] for answer in answers if answer.returncode == 0]
+    tables = "".join(pathlib.Path(ROOT, "src/cli", name).read_text(encoding="utf-8")
+                     for name in ("older_commands.def", "commands.def"))
+    names = {" ".join(row) for row in re.findall(r'^(?:CLI|HIDDEN_ALIAS)\("([^"]+)", "([^"]+)"', tables, re.M)}
+    answers = {name: site.cli(f"help {name} --json") for name in names - {row["name"] for row in listed}}
+    return [json.loads(answer.stdout)["commands"][0] | {"name": name}
+            for name, answer in answers.items() if answer.returncode == 0]
+
+
+def with_former_names(options):
+    """The help omits an option's former name. test_cli_usage.py checks that it works."""
+    former = dict(FORMER_OPTIONS)
+    return options + [option | {"name": former[option["name"]]} for option in options if option["name"] in former]
 
 
 def offered_options(site):
@@ -86,7 +96,8 @@ def offered_options(site):
         found = {f"pantera --{option['name']}" for option in described["options"]}
         for row in described["commands"] + older_commands(site, described["commands"]):
             name = f"pantera {row['name']}"
-            found |= {name, *(f"{name} --{o['name']}" + " VALUE" * bool(o["value"]) for o in row["options"])}
+            options = with_former_names(row["options"]) if site.program == os.path.abspath(binary()) else row["options"]
+            found |= {name, *(f"{name} --{o['name']}" + " VALUE" * bool(o["value"]) for o in options)}
     without_examples = re.sub(r"\n\n.*(?=\noptions (?:of|for) all)", "", text, flags=re.S)
     for line in without_examples.splitlines():
         if row := re.match(r"  (pantera(?: completion|(?: [a-z][a-z-]*(?= |$))+))", line):

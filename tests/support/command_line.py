@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import pathlib
 import pty
 import re
 import subprocess
@@ -21,6 +22,8 @@ def table():
 
 
 TABLE = table()
+# The present and the former name of each renamed option.
+FORMER_OPTIONS = re.findall(r'^FORMERLY\("(.*)", "(.*)"\)', pathlib.Path(ROOT, "src/cli/usage/options.def").read_text(), re.M)
 
 
 class Cli:

@@ -11,7 +11,7 @@ import threading
 
 import pytest
 
-from command_line import FAILED, TABLE, USAGE, Cli
+from command_line import FAILED, FORMER_OPTIONS, TABLE, USAGE, Cli
 from pantera import ROOT, binary
 
 ADVISORY = {"id": "MAL-1", "affected": [{"package": {"ecosystem": "npm", "name": "a"}, "versions": ["1.0"]}]}
@@ -128,6 +128,15 @@ def test_hidden_aliases_work_but_are_not_offered(cli):
     for noun, verb, command in hidden:
         assert [row["name"] for row in cli.json("help", noun, verb)["commands"]] == [command]
         assert f"{noun} {verb}" not in offered + cli("help", noun)
+
+
+def test_an_option_keeps_its_former_name(cli):
+    for row, _ in commands(cli):
+        for present, former in FORMER_OPTIONS:
+            if any(option["name"] == present for option in row["options"]):
+                cli(*row["name"].split(), f"--{former}=1", f"--{present}=2", "--user", "", code=USAGE)
+                is_list = next(option["repeatable"] for option in row["options"] if option["name"] == present)
+                assert "--user is empty" in cli.err and (is_list or f"--{present} was given twice" in cli.err)
 
 
 def examples(cli, stub, tmp_path):
