@@ -422,7 +422,8 @@ export function form({
 }
 
 // Asks for `fields` in a dialog. `submit(value)` may return what the dialog shows next; otherwise it closes.
-export function formDialog({title, manual, lead = null}, fields, submit, label = t('create'), value = {}) {
+export function formDialog(
+    {title, manual, lead = /** @type {Content} */ (null)}, fields, submit, label = t('create'), value = {}) {
   const box = dialog(
       title,
       lead,

@@ -187,6 +187,8 @@ def check_additions(sources: Sources, rows: list[Row], released: Sources) -> Ite
             return True
         if row.table == "argument":
             return row.name[1].split(".")[-1] in old_arguments.get(row.name[0], ())
+        if row.table == "setting" and row.name[0] == "jwt":  # /admin/auth-settings stores the same keys.
+            return any(f'"{row.name[1]}"' in text for text in released.values())
         # A table can be younger than its rows.
         return row.table not in old_tables and any(f'"{row.name[0]}"' in text for text in released.values())
 

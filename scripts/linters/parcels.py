@@ -33,7 +33,8 @@ CROSSINGS = {
     "file_want": Crossing(READERS, "locate_arguments",
                           "hidden in_folder accept content_type digest_kinds looks_up index_optional indexes "
                           "owns here here_most here_once change accompanies version_list owned_by_package "
-                          "stored_indexes_only index_is_checksum"),
+                          "stored_indexes_only index_is_checksum other_url_path is_named_by_path "
+                          "is_passed_on"),
     "file_facts": Crossing(READERS, "facts_parcel locate_arguments locate_results", "scope"),
     "response": Crossing(READERS, "validate_arguments", "text text_size"),
     "target": Crossing(READERS, "target_parcel"),

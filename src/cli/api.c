@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
-#include "pantera/base/text.h"
+#include "pantera/base/strbuf.h"
 #include "src/cli/cli.h"
 
 #define API_PREFIX "api/v1/"
@@ -34,18 +34,20 @@ static const char *path_read(struct arena *a, const char *typed)
 /* False: the error was printed. */
 static bool query_add(struct cli *cli, struct cli_request *request, int count, char **assignments)
 {
-    struct arena *a = &cli->arena;
+    struct strbuf path = strbuf_in(&cli->arena);
 
+    strbuf_puts(&path, request->path);
     for (int i = 0; i < count; i++) {
-        char *value = arena_strdup(a, assignments[i]);
+        char *value = arena_strdup(&cli->arena, assignments[i]);
         const char *key = strsep(&value, "=");
         if (!value) {
             cli_say("'%s' is not in KEY=VALUE format", key);
             return false;
         }
-        request->path = arena_printf(a, "%s%c%s=%s", request->path, strchr(request->path, '?') ? '&' : '?',
-                                     cli_escape(cli, key), cli_escape(cli, value));
+        strbuf_printf(&path, "%c%s=%s", strchr(path.text, '?') ? '&' : '?', cli_escape(cli, key),
+                      cli_escape(cli, value));
     }
+    request->path = path.text;
     return true;
 }
 

@@ -80,6 +80,7 @@ static bool file_add(struct upload_plan *plan, const char *file, const char *pat
     struct arena *a = &plan->cli->arena;
     const json_t *earlier = json_object_get(plan->sources, path);
 
+    plan->files = arena_grow(a, plan->files, plan->count, sizeof *plan->files);
     if (earlier) {
         cli_say_tamed("%s and %s would both be stored as %s; upload their folders instead, or use --to",
                       plan->files[json_integer_value(earlier)], file, path);
@@ -89,7 +90,6 @@ static bool file_add(struct upload_plan *plan, const char *file, const char *pat
         cli_say_tamed("the name of %s is not UTF-8; give it another one with --to", file);
         return false;
     }
-    plan->files = arena_grow(a, plan->files, plan->count, sizeof *plan->files);
     plan->files[plan->count++] = arena_strdup(a, file);
     return true;
 }

@@ -13,7 +13,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 
-#define SETTING "trusted_keys"
+#define KEYS_FIELD "trusted_keys"
 #define PEM_BEGIN "-----BEGIN PUBLIC KEY-----"
 #define PEM_END "-----END PUBLIC KEY-----"
 #define SPACES " \t\r\n"
@@ -64,28 +64,28 @@ static bool key_is_supported(const EVP_PKEY *key)
 
 const char *trusted_keys_of(const json_t *repo)
 {
-    return json_string_at(repo, SETTING);
+    return json_string_at(repo, KEYS_FIELD);
 }
 
 static enum err keys_check(struct arena *a, const char *keys, struct why *why)
 {
     if (strstr(keys, "PRIVATE KEY"))
-        return fail_input(why, SETTING,
-                          "'" SETTING "' contains a private key; use the public key (cosign.pub)");
+        return fail_input(why, KEYS_FIELD,
+                          "'" KEYS_FIELD "' contains a private key; use the public key (cosign.pub)");
     for (unsigned number = 1; number == 1 || *keys; number++) {
         if (number > KEYS_MAX)
-            return fail_input(why, SETTING, "'" SETTING "' can have at most %d keys", KEYS_MAX);
+            return fail_input(why, KEYS_FIELD, "'" KEYS_FIELD "' can have at most %d keys", KEYS_MAX);
         EVP_PKEY *key = key_next(a, &keys);
         if (!key)
-            return fail_input(why, SETTING,
-                              "'" SETTING "': key %u is not a valid PEM public key. Use the contents of "
+            return fail_input(why, KEYS_FIELD,
+                              "'" KEYS_FIELD "': key %u is not a valid PEM public key. Use the contents of "
                               "cosign.pub, from " PEM_BEGIN " to " PEM_END,
                               number);
         bool is_supported = key_is_supported(key);
         EVP_PKEY_free(key);
         if (!is_supported)
-            return fail_input(why, SETTING,
-                              "'" SETTING "': key %u is not supported. Use ECDSA with at least 256 bits, "
+            return fail_input(why, KEYS_FIELD,
+                              "'" KEYS_FIELD "': key %u is not supported. Use ECDSA with at least 256 bits, "
                               "Ed25519, or RSA with at least %d bits",
                               number, RSA_BITS_MIN);
     }

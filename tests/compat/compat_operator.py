@@ -75,7 +75,8 @@ def older_commands(site, listed):
     """The help of the commands that still work, but that `pantera help` no longer lists."""
     tables = "".join(pathlib.Path(ROOT, "src/cli", name).read_text(encoding="utf-8")
                      for name in ("older_commands.def", "commands.def"))
-    names = {" ".join(row) for row in re.findall(r'^(?:CLI|HIDDEN_ALIAS)\("([^"]+)", "([^"]+)"', tables, re.M)}
+    rows = re.findall(r'^(?:CLI|HIDDEN_ALIAS)\("([^"]+)", "([^"]+)"', tables, re.M)
+    names = {" ".join(row) for row in rows}
     answers = {name: site.cli(f"help {name} --json") for name in names - {row["name"] for row in listed}}
     return [json.loads(answer.stdout)["commands"][0] | {"name": name}
             for name, answer in answers.items() if answer.returncode == 0]
@@ -84,7 +85,7 @@ def older_commands(site, listed):
 def with_former_names(options):
     """The help omits an option's former name. test_cli_usage.py checks that it works."""
     former = dict(FORMER_OPTIONS)
-    return options + [option | {"name": former[option["name"]]} for option in options if option["name"] in former]
+    return options + [o | {"name": former[o["name"]]} for o in options if o["name"] in former]
 
 
 def offered_options(site):
@@ -96,7 +97,8 @@ def offered_options(site):
         found = {f"pantera --{option['name']}" for option in described["options"]}
         for row in described["commands"] + older_commands(site, described["commands"]):
             name = f"pantera {row['name']}"
-            options = with_former_names(row["options"]) if site.program == os.path.abspath(binary()) else row["options"]
+            is_todays = site.program == os.path.abspath(binary())
+            options = with_former_names(row["options"]) if is_todays else row["options"]
             found |= {name, *(f"{name} --{o['name']}" + " VALUE" * bool(o["value"]) for o in options)}
     without_examples = re.sub(r"\n\n.*(?=\noptions (?:of|for) all)", "", text, flags=re.S)
     for line in without_examples.splitlines():

@@ -94,3 +94,19 @@ def _(s):
 def _(s):
     s.repo()
     s.expect(200, "GET", "/dashboard/space", shape={"repositories": [{"size": int}], "packages": list})
+
+
+@case("GET /repositories/:name/folders", "200, 404, permission on the repository")
+def _(s):
+    repo, _ = s.artifact(b"abc")
+    [folder] = s.expect(200, "GET", f"/repositories/{repo}/folders?path=a").json()["items"]
+    assert (folder["path"], folder["size"]) == ("a/b", 3)
+    s.expect(404, "GET", "/repositories/nonexistent/folders")
+    s.expect((403, 404), "GET", f"/repositories/{repo}/folders", as_=no_right_on_it(s, repo))
+
+
+@case("GET /repositories/:name/move", "200, 404")
+def _(s):
+    repo = s.repo()
+    assert s.expect(200, "GET", f"/repositories/{repo}/move").json()["roles"] == []
+    s.expect(404, "GET", "/repositories/nonexistent/move")

@@ -8,7 +8,8 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parents[2]
-TOOLS = "bash sh env awk cat comm dirname find grep gzip id ln mkdir mktemp mv rm sed sleep sort tail tar touch tr uname"
+TOOLS = """bash sh env awk cat comm dirname find grep gzip id ln mkdir mktemp mv rm sed sleep sort tail tar
+    touch tr uname"""
 ENGINE = """
     [ "$1" = run ] || exit 0
     mkdir -p pantera-1/bin; printf '#!/bin/sh\\necho built' >pantera-1/bin/panterad

@@ -23,7 +23,8 @@ def table():
 
 TABLE = table()
 # The present and the former name of each renamed option.
-FORMER_OPTIONS = re.findall(r'^FORMERLY\("(.*)", "(.*)"\)', pathlib.Path(ROOT, "src/cli/usage/options.def").read_text(), re.M)
+FORMER_OPTIONS = re.findall(r'^FORMERLY\("(.*)", "(.*)"\)',
+                            pathlib.Path(ROOT, "src/cli/usage/options.def").read_text(), re.M)
 
 
 class Cli:

@@ -21,6 +21,7 @@ const ROWS_AT_FIRST = 2000;
  * @type {(name: string, folder: string, most: number) => Promise<{items: Json[], hasMore: boolean}>}
  */
 async function entriesOf(name, folder, most) {
+  /** @type {Json[]} */
   const items = [];
   let page = {marker: '', hasMore: true, items: []};
   while (page.hasMore && items.length < most) {

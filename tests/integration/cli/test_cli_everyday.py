@@ -147,7 +147,8 @@ def test_former_names_mean_the_same(cli):
     for present, former in (("audit --repo first --since 1h --until 2999-01-01 --resource-type repository",
                              "audit --repository first --from 1h --to 2999-01-01 --resource_type repository"),
                             ("repo list --search fir", "--q fir repo list"),
-                            ("user list --sort name --sort-dir desc", "user list --sort name --sort_dir desc")):
+                            ("user list --sort name --sort-dir desc",
+                             "user list --sort name --sort_dir desc")):
         assert cli(*present.split()) == cli(*former.split())
         assert cli(*present.split()).count("\n") == 2, present
     assert [hit["repo_name"] for hit in cli.json("search", "report", "--repo", "first")["items"]] == ["first"]
@@ -166,8 +167,8 @@ def test_a_lock_file_gets_one_error(cli, tmp_path):
 def test_a_rename_first_says_who_would_lose_access(cli, tmp_path):
     for line in ("repo create libs file", "repo create libs-2 file", "role put team libs=read",
                  "role put others libs-2=read", "user create ann --role team",
-                 "token create deploy --repo libs=read", "role put movers *=read api_repository_permissions=move",
-                 "user create mo --role movers"):
+                 "token create deploy --repo libs=read",
+                 "role put movers *=read api_repository_permissions=move", "user create mo --role movers"):
         cli(*line.split())
     cli("repo", "rename", "libs", "new", "--dry-run")
     assert "role 'team', which applies to ann" in cli.err and "token 'deploy' of admin" in cli.err

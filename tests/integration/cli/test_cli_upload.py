@@ -9,7 +9,8 @@ from command_line import FAILED, USAGE, Cli
 from npm_kit import tgz
 from pantera import Node
 
-LOCAL_FILES = ["a.zip", "b.zip", "c.zip", "out/a.zip", "site/index.html", "site/css/main.css", "site/.git/config"]
+LOCAL_FILES = ["a.zip", "b.zip", "c.zip", "out/a.zip", "site/index.html", "site/css/main.css",
+               "site/.git/config"]
 # The arguments after the repository, and which local file each stored path has.
 UPLOADS = {
     "a.zip": {"a.zip": "a.zip"},

@@ -40,7 +40,8 @@ class Stub(http.server.BaseHTTPRequestHandler):
                  "token": "t", "refresh_token": "r", "secret": "s", "backup_codes": ["1"], "type": "pypi",
                  "roles": ["reader"], "items": [], "providers": [], "versions": [], "steps": [], "tags": [],
                  "clients": [{"name": "npm"}], "scopes": {"publish": {}}, "warnings": self.server.warnings,
-                 "permissions": {"libs": ["write"]}, "fields": [], "presets": [], "tokens": [], "data": {"id": "1"}, **self.server.fields}
+                 "permissions": {"libs": ["write"]}, "fields": [], "presets": [],
+                 "tokens": [], "data": {"id": "1"}, **self.server.fields}
         if self.command == "GET" and self.path.split("?")[0].endswith(LISTS):
             value["items"] = value["sessions"] = LISTED
         if self.path.endswith("/setup"):

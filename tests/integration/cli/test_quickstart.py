@@ -255,7 +255,8 @@ def test_a_preset_stands_for_an_upstream(cli, admin, up):
 def test_built_in_presets_are_offered_and_can_be_overridden(cli, admin, up):
     built_in = cli.json("api", "/presets")["built_in"]
     assert {"docker-hub", "github", "quay", "google-maven", "gradle-plugins"} <= {p["name"] for p in built_in}
-    assert all(preset["url"].startswith("https://") and preset["url"] in cli("preset", "list") for preset in built_in)
+    listed = cli("preset", "list")
+    assert all(preset["url"].startswith("https://") and preset["url"] in listed for preset in built_in)
     cli("repo", "quickstart", "terraform", code=USAGE)
     assert "--preset 'opentofu'" in cli.err and "docker-hub" not in cli.err
     cli("repo", "quickstart", "terraform", "--preset", "google-maven", code=FAILED)
