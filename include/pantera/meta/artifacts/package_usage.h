@@ -24,7 +24,7 @@ void packages_walk(struct meta_reader *r, int64_t repo_id, const char *prefix, e
  * packages are counted. NULL: no further name matches. */
 const char *package_name_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
                               const char *part, const char *after);
-/* Ignores case, and the difference between ':' and '.', which can separate a Maven group from its artifact. */
+/* Ignores case, and the difference between ':' and '.', either of which can follow a Maven group. */
 bool package_name_contains(const char *name, const char *part);
 
 struct folder_usage { /* valid until the visit returns */
