@@ -90,6 +90,8 @@ int cli_config_unmanaged(struct cli *cli, int argc, char **argv)
     }
     if (cli->json)
         cli_print_json(items);
+    if (json_array_size(items) == 0)
+        cli_done(cli, "There are no unmanaged objects.");
     return CLI_OK;
 }
 

@@ -210,7 +210,7 @@ def test_the_usual_verbs_work_for_every_kind_of_object(cli):
                 assert len(json.loads(out)["commands"]) == 1
     assert len(nouns) > 20
     assert lacking == {"backup delete", "advisory delete", "job create", "settings create", "settings delete",
-                       "agent create",
+                       "agent create", "deletion create", "deletion delete",
                        "cooldown create", "cooldown delete"}
 
 

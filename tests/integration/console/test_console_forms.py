@@ -15,6 +15,11 @@ from pantera import PASSWORD, ROOT
 # The last of more than 100 roles.
 ROLE = "zulu"
 TIME = "2030-01-02T03:04:05Z"
+PUBLIC_KEY = """\
+-----BEGIN PUBLIC KEY-----
+MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAEbV1Dd8Le+ANUwGTwGnIDLQ3DwBdG
+gLbF0sKmz/3EGSr5o9M9nH4KNyT+D6CwHpwEgxno83t/6oI4txBJNf9dkw==
+-----END PUBLIC KEY-----"""
 BY_TYPE = {"number": 1, "bytes": 1234567891, "duration": "36h", "time": TIME, "list": ["one", "two"],
            "text": "one"}
 RIGHTS = {"libs": ["pull", "push", "publish"], "npm/@acme/*": ["install"],
@@ -45,6 +50,7 @@ def full_repository(admin, kind, upstream):
         "retention": [{"older_than": "90d", "unused_for": "30d", "keep_versions": 3, "match": "a*"}],
         "accept_files": {"a/b.tgz": "a" * 64}, "write_policy": "once", "host": f"{kind}.example",
         "deny_upstream": ["com.acme:*"], "allow_upstream": ["org.acme:*"], "third_party": True,
+        "trusted_keys": PUBLIC_KEY,
         "only_upstream": ["org.acme:*"], "cooldown.frozen_at": None if kind == "npm-proxy" else TIME}
     repo = {"type": kind}
     for field in admin.must("GET", f"/repository-types/{kind}")["fields"]:

@@ -198,15 +198,25 @@ def test_a_stale_voter_is_not_recovered_while_a_remote_member_responds(regions):
     Patient(far).login().put("/files/last", b"last")
     for node in lost:
         node.kill()
-    while_stopped = recover(stale)
-    assert while_stopped.returncode != 0 and "node 4 is responding" in while_stopped.stderr
+
+    # On a busy machine, the relay of a lost node can close so late that this node is named instead.
+    def command_names_the_member():
+        rejected = recover(stale)
+        assert rejected.returncode != 0 and "is responding" in rejected.stderr
+        return "node 4 is responding" in rejected.stderr
+
+    def api_names_the_member():
+        rejected = operator.api("POST", "/cluster/recover")
+        assert rejected.status == 409 and b"is responding" in rejected.body
+        return b"node 4 is responding" in rejected.body
+
+    wait_until("the rejection while it is stopped", command_names_the_member)
     stale.start(wait=False)
     wait_until("the connection", lambda: b"node 4 has data" in stale.log(), 60)
 
-    assert "node 4 is responding" in recover(stale).stderr
+    wait_until("the command's rejection", command_names_the_member)
     operator = Client(stale, USER, PASSWORD)
-    rejected = operator.api("POST", "/cluster/recover")
-    assert rejected.status == 409 and b"node 4 is responding" in rejected.body
+    wait_until("the API's rejection", api_names_the_member)
     far.kill()
     wait_until("the recovery", lambda: operator.api("POST", "/cluster/recover").status < 300)
     stale.wait_ready(60)
