@@ -188,7 +188,7 @@ def test_no_command_is_silent_at_a_terminal(cli, stub, tmp_path):
     silent = [line for line, (code, shown) in results.items() if code or not shown.strip()]
     assert not silent, "\n".join(silent)
     assert cli.at_terminal("read-only", "on") == (0, "Turned on read-only mode for all repositories.\r\n")
-    assert json.loads(cli.at_terminal("repo", "move", "a", "b", "--json")[1])
+    assert json.loads(cli.at_terminal("user", "disable", "a", "--json")[1])
     assert "Deleted" not in cli.at_terminal("repo", "delete", "a", "--dry-run")[1]
 
 
