@@ -50,7 +50,7 @@ struct apk_tar_member {
 bool apk_tar_next(struct input *in, struct apk_tar_member *ret);
 /* Moves from a member's content to the next header. False: the tar is truncated. */
 bool apk_tar_skip(struct input *in, const struct apk_tar_member *member);
-/* Moves `in` to the content of the regular file `name`. False: there is none, or the tar is damaged. */
+/* Moves `in` to the content of the regular file `name`. False: the tar lacks it, or is damaged. */
 bool apk_tar_find(struct input *in, const char *name, size_t *ret_size);
 /* Turns the content in `b` into a member of a tar. */
 void apk_tar_wrap(struct buf *b, const char *name);

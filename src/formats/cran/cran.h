@@ -48,7 +48,7 @@ bool cran_field_next(const char **at, struct cran_field *ret);
 bool cran_field_is(const struct cran_field *f, const char *name);
 /* The value in one line, without control characters. */
 char *cran_field_value(struct arena *a, const struct cran_field *f);
-/* Returns the next record of a text, and moves *at to its end. NULL: there is none. */
+/* Returns the next record of a text, and moves *at to its end. NULL: the text has ended. */
 const char *cran_record_next(const char **at);
 /* The value of the record's last field with that name, which is the one that R uses; or NULL. */
 char *cran_record_value(struct arena *a, const char *record, const char *name);
