@@ -1,4 +1,4 @@
-# Made by scripts/chart-doc --values from values.schema.json.
+# Made by scripts/docs from values.schema.json.
 # The number of nodes. Changing it adds or removes cluster members.
 replicas: 3
 # Nodes read the number of pods from Kubernetes and adjust the cluster's membership to match, including after `helm rollback` and `kubectl scale`. If `false`, the chart creates no Role, and only `helm upgrade` changes the membership.

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""scripts/settings-doc: prints docs/reference/settings.md, from api/settings.def and reference.toml."""
+"""Lists the server settings of api/settings.def, with the meanings in explanations.toml."""
 
-from reference import explanations, rows, table_row
+from .sources import Pages, explanations, page, rows, table_row
 
 KINDS = {"MS": "duration, or milliseconds", "DURATION": "duration", "SECONDS": "seconds", "COUNT": "number",
          "BOOL": "true, false", "PATH": "path", "LEVEL": "debug, info, warn, error", "URLS": "list of URLs",
@@ -10,7 +9,7 @@ KINDS = {"MS": "duration, or milliseconds", "DURATION": "duration", "SECONDS": "
 HEAD = """\
 # Server settings
 
-<!-- Made by scripts/settings-doc from api/settings.def and reference.toml; scripts/lint compares them. -->
+<!-- Made by scripts/docs from api/settings.def and explanations.toml. -->
 
 Settings apply to the whole cluster. A change takes effect on every node with the next request:
 
@@ -33,17 +32,13 @@ To also serve repositories at `/PREFIX/REPOSITORY/...`, send `{"prefixes": [...]
 name, or start with a dot. The prefix `v2` does not affect image URLs."""
 
 
-def main() -> None:
+def pages() -> Pages:
     settings = list(rows("api/settings.def", "SETTING"))
     meanings = explanations("settings", (f"{section}.{key}" for section, key, *_ in settings))
-    print(HEAD)
+    lines = [HEAD]
     for section, key, kind, _, _, default, _ in settings:
         meaning = meanings[f"{section}.{key}"]
         if default.isdigit() or default in ("true", "false"):
             meaning += f" The default is `{default}`."
-        print(table_row(f"`{section}`", f"`{key}`", KINDS[kind], meaning))
-    print(TAIL)
-
-
-if __name__ == "__main__":
-    main()
+        lines.append(table_row(f"`{section}`", f"`{key}`", KINDS[kind], meaning))
+    return page("docs/reference/settings.md", [*lines, TAIL])

@@ -1,11 +1,12 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""scripts/repository-doc: prints docs/reference/repository-settings.md, which is made from settings.def."""
+"""Lists the settings of repositories, from their settings.def."""
+
 import ast
 import re
-from pathlib import Path
 
-TABLE = Path(__file__).resolve().parent.parent / "include/pantera/meta/repositories/settings.def"
+from .sources import Pages, page, read
+
+TABLE = "include/pantera/meta/repositories/settings.def"
 ROW = re.compile(r'^(?:SETTING\(\w+, |KEY\()"([^"]+)", (\w+), ([\w |]*\w)(.*(?:\n +.*)*)', re.MULTILINE)
 TEXT = re.compile(r'\.(\w+) = ((?:"(?:[^"\\]|\\.)*"\s*)+)')
 KINDS = {"IN_LOCAL": "Hosted repositories", "IN_PROXY": "Proxies", "IN_GROUP": "Groups"}
@@ -14,7 +15,7 @@ TYPES = {"SWITCH": "true, false", "BYTES": "size", "MEMBERS": "list", "REMOTES":
 HEAD = """\
 # Repository settings
 
-<!-- Made by scripts/repository-doc from settings.def; scripts/lint compares the two. -->
+<!-- Made by scripts/docs from settings.def. -->
 
 Change a setting with `pantera repo edit NAME --set KEY=VALUE`, or in the console.
 In JSON and YAML, a key with dots is written as nested objects.
@@ -30,15 +31,13 @@ def line_of(key: str, type_name: str, texts: dict[str, str]) -> str:
     return f"| `{key}` | {formats} | {values} | {default} | {description} |"
 
 
-def main() -> None:
-    print(HEAD)
+def pages() -> Pages:
+    lines = [HEAD]
     for kind, title in KINDS.items():
-        print(f"\n## {title}\n\n| Key | Formats | Values | Default | Description |\n|---|---|---|---|---|")
-        for key, type_name, kinds, rest in ROW.findall(TABLE.read_text(encoding="utf-8")):
+        lines.append(f"\n## {title}\n")
+        lines.append("| Key | Formats | Values | Default | Description |\n|---|---|---|---|---|")
+        for key, type_name, kinds, rest in ROW.findall(read(TABLE)):
             texts = {name: ast.literal_eval(f"({text})") for name, text in TEXT.findall(rest)}
             if "help" in texts and (kind in kinds or kinds == "IN_ALL"):
-                print(line_of(key, type_name, texts))
-
-
-if __name__ == "__main__":
-    main()
+                lines.append(line_of(key, type_name, texts))
+    return page("docs/reference/repository-settings.md", lines)

@@ -1,7 +1,5 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""scripts/formats-doc [--check]: rewrites the manual's tables that have a row for each format, from the files
-src/formats/*/manual.toml. With --check, it only prints the pages that are out of date.
+"""Fills the manual's tables that have a row for each format, from src/formats/*/manual.toml.
 
 Each key of such a file belongs to the table that follows the comment `<!-- KEY: made by ... -->`. It holds
 a list of the cells after the format's name, or a list of several such rows. Formats with the same cells
@@ -9,12 +7,11 @@ share a row. Two keys are different: `title` is the format's line in the manual'
 lists the columns that say "yes"."""
 
 import re
-import sys
 import tomllib
-from pathlib import Path
 from typing import Any
 
-ROOT = Path(__file__).resolve().parent.parent
+from .sources import ROOT, Pages, SourceError, read
+
 PAGES = {
     "title": "docs/README.md",
     "uploads": "docs/guide/limits.md",
@@ -33,17 +30,17 @@ Formats = dict[str, dict[str, Any]]
 
 
 def read_formats() -> Formats:
-    table = (ROOT / "src/formats/formats.def").read_text(encoding="utf-8")
+    table = read("src/formats/formats.def")
     formats = {}
     for name in sorted(re.findall(r"^FORMAT\((\w+)\)", table, re.MULTILINE)):
         path = f"src/formats/{name}/manual.toml"
         if not (ROOT / path).exists():
-            sys.exit(f"{path} is missing. Start from a copy of src/formats/cargo/manual.toml.")
-        keys = formats[name] = tomllib.loads((ROOT / path).read_text(encoding="utf-8"))
+            raise SourceError(path, "the file is missing; start from a copy of src/formats/cargo/manual.toml")
+        keys = formats[name] = tomllib.loads(read(path))
         if missing := PAGES.keys() - OPTIONAL - keys.keys():
-            sys.exit(f"{path} needs these keys: {', '.join(sorted(missing))}")
+            raise SourceError(path, f"add these keys: {', '.join(sorted(missing))}")
         if unknown := (keys.keys() - PAGES.keys()) | (set(keys["policies"]) - set(POLICIES)):
-            sys.exit(f"{path} has unknown keys or policies: {', '.join(sorted(unknown))}")
+            raise SourceError(path, f"unknown keys or policies: {', '.join(sorted(unknown))}")
     return formats
 
 
@@ -58,7 +55,8 @@ def table_lines(key: str, formats: Formats, head: list[str]) -> list[str]:
     for name, keys in formats.items():
         for cells in rows_of(key, keys.get(key, [])):
             if len(cells) != head[1].count("---") - 1:
-                sys.exit(f"src/formats/{name}/manual.toml: `{key}` must fit the columns {head[0]}")
+                path = f"src/formats/{name}/manual.toml"
+                raise SourceError(path, f"`{key}` must fit the columns {head[0]}")
             shown = f"[{name}](../formats/{name}.md)" if key == "clients" else name
             names_by_cells.setdefault(tuple(cells), []).append(shown)
     rows = [" | ".join([", ".join(names), *cells]) for cells, names in names_by_cells.items()]
@@ -66,7 +64,7 @@ def table_lines(key: str, formats: Formats, head: list[str]) -> list[str]:
 
 
 def rewritten(page: str, key: str, formats: Formats) -> str:
-    mark = f"<!-- {key}: made by scripts/formats-doc -->\n\n"
+    mark = f"<!-- {key}: made by scripts/docs -->\n\n"
     before, rest = page.split(mark)
     old, after = rest.split("\n\n", 1)
     if key == "title":
@@ -76,15 +74,9 @@ def rewritten(page: str, key: str, formats: Formats) -> str:
     return before + mark + "\n".join(lines) + "\n\n" + after
 
 
-def main() -> None:
+def pages() -> Pages:
     formats = read_formats()
+    texts = {path: read(path) for path in PAGES.values()}
     for key, path in PAGES.items():
-        page = (ROOT / path).read_text(encoding="utf-8")
-        made = rewritten(page, key, formats)
-        if made != page and sys.argv[1:] == ["--check"]:
-            print(path)
-        elif made != page:
-            (ROOT / path).write_text(made, encoding="utf-8")
-
-
-main()
+        texts[path] = rewritten(texts[path], key, formats)
+    return texts

@@ -1,15 +1,14 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""scripts/alerts-doc: prints docs/reference/alerts.md, from the alert rules and reference.toml."""
+"""Lists the alert rules of the chart, with the advice in explanations.toml."""
 
 import re
 
-from reference import explanations, read, table_row
+from .sources import Pages, explanations, page, read, table_row
 
 HEAD = """\
 # Alerts
 
-<!-- Made by scripts/alerts-doc from alerts.yaml and reference.toml; scripts/lint compares them. -->
+<!-- Made by scripts/docs from alerts.yaml and explanations.toml. -->
 
 These are the [Prometheus alerts](../operate/monitoring.md#prometheus) that come with Pantera. An alert fires
 once its condition has been true for the time under "After".
@@ -18,15 +17,12 @@ once its condition has been true for the time under "After".
 |---|---|---|---|"""
 
 
-def main() -> None:
+def pages() -> Pages:
     rules = [rule.split("\n", 1) for rule in read("helm/pantera/files/alerts.yaml").split("- alert: ")[1:]]
     advice = explanations("alerts", (name for name, _ in rules))
-    print(HEAD)
+    lines = [HEAD]
     for name, rule in rules:
         (severity,) = re.findall(r"severity: (\w+)", rule)
         delay = re.search(r"^ +for: (\w+)", rule, re.M)
-        print(table_row(f"`{name}`", severity, delay[1] if delay else "", advice[name]))
-
-
-if __name__ == "__main__":
-    main()
+        lines.append(table_row(f"`{name}`", severity, delay[1] if delay else "", advice[name]))
+    return page("docs/reference/alerts.md", lines)

@@ -1,16 +1,17 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""scripts/chart-doc [--values]: helm/pantera/README.md, or with --values its values.yaml, on standard output.
-Both are made from values.schema.json."""
-import json
-import os
-import sys
+"""Makes the chart's README and its values.yaml from values.schema.json."""
 
-HERE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+import json
+from collections.abc import Iterator
+from typing import Any
+
+from .sources import Pages, read
+
+Schema = dict[str, Any]
 HEAD = """\
 # Helm chart
 
-<!-- Made by scripts/chart-doc from values.schema.json; scripts/lint compares the two. -->
+<!-- Made by scripts/docs from values.schema.json. -->
 
 This chart runs one, three or five Pantera nodes on Kubernetes 1.30 or newer.
 For step-by-step instructions, see `docs/operate/kubernetes.md` in the manual.
@@ -27,8 +28,8 @@ helm test registry
 """
 
 
-def leaves(schema, path=""):
-    """(path, schema) of every value; objects with properties of their own are walked through."""
+def leaves(schema: Schema, path: str = "") -> Iterator[tuple[str, Schema]]:
+    """Yields the dotted path and the schema of every value, including those in nested objects."""
     for name, value in schema["properties"].items():
         if "properties" in value:
             yield from leaves(value, f"{path}{name}.")
@@ -36,7 +37,7 @@ def leaves(schema, path=""):
             yield path + name, value
 
 
-def readme(schema):
+def readme(schema: Schema) -> str:
     out = HEAD
     for path, value in leaves(schema):
         choices = ", ".join(f"`{choice}`" for choice in value.get("enum", []))
@@ -47,7 +48,7 @@ def readme(schema):
     return out
 
 
-def values(schema, indent=""):
+def values(schema: Schema, indent: str = "") -> str:
     out = ""
     for name, value in schema["properties"].items():
         if "properties" in value:
@@ -59,13 +60,7 @@ def values(schema, indent=""):
     return out
 
 
-def main():
-    with open(os.path.join(HERE, "helm/pantera/values.schema.json"), encoding="utf-8") as f:
-        schema = json.load(f)
-    if "--values" in sys.argv:
-        print("# Made by scripts/chart-doc --values from values.schema.json.\n" + values(schema), end="")
-    else:
-        print(readme(schema), end="")
-
-
-main()
+def pages() -> Pages:
+    schema = json.loads(read("helm/pantera/values.schema.json"))
+    return {"helm/pantera/README.md": readme(schema),
+            "helm/pantera/values.yaml": "# Made by scripts/docs from values.schema.json.\n" + values(schema)}

@@ -1,20 +1,17 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""scripts/setup-doc FORMAT: FORMAT.md in docs/formats with its section about `pantera setup` made anew from
-setup.toml, on standard output. The rest of the page is written by hand and stays. Without FORMAT: a list
-of the formats."""
+"""Fills the section about `pantera setup` on each format's page, from src/formats/*/setup.toml.
+The rest of the page is written by hand."""
 
 import re
-import sys
 import tomllib
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
 
-ROOT = Path(__file__).resolve().parent.parent
+from .sources import ROOT, Pages, read
+
 PARTS = sorted(ROOT.glob("src/formats/*/setup.toml"))
 TABLE = tomllib.loads("".join(part.read_text(encoding="utf-8") for part in PARTS))
-BEGIN, END = "<!-- setup: made by scripts/setup-doc -->\n", "<!-- end of setup -->\n"
+BEGIN, END = "<!-- setup: made by scripts/docs -->\n", "<!-- end of setup -->\n"
 HOLDS = {"https", "upstream", "own", "hosts", "proxies", "signed", "uploads"}  # pages show a group with TLS
 VALUES = {
     "url": "https://HOST",
@@ -73,12 +70,11 @@ def section(name: str) -> str:
     return made
 
 
-def main() -> None:
-    if len(sys.argv) == 1:
-        print("\n".join(sorted({name for row in TABLE["client"].values() for name in row["formats"]})))
-        return
-    before, rest = (ROOT / f"docs/formats/{sys.argv[1]}.md").read_text(encoding="utf-8").split(BEGIN)
-    sys.stdout.write(f"{before}{BEGIN}\n{section(sys.argv[1])}\n{END}{rest.split(END)[1]}")
+def rewritten(name: str) -> str:
+    before, rest = read(f"docs/formats/{name}.md").split(BEGIN)
+    return f"{before}{BEGIN}\n{section(name)}\n{END}{rest.split(END)[1]}"
 
 
-main()
+def pages() -> Pages:
+    formats = {name for row in TABLE["client"].values() for name in row["formats"]}
+    return {f"docs/formats/{name}.md": rewritten(name) for name in sorted(formats)}

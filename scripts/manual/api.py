@@ -1,12 +1,12 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""scripts/api-doc: docs/reference/api.md, made from api/routes.def, on standard output."""
-from reference import rows, table_row
+"""Lists the endpoints of api/routes.def."""
+
+from .sources import Pages, page, rows, table_row
 
 HEAD = """\
 # API endpoints
 
-<!-- Made by scripts/api-doc from api/routes.def; scripts/lint compares the two. -->
+<!-- Made by scripts/docs from api/routes.def. -->
 
 The server publishes an OpenAPI 3.1 document for its management API. It describes each endpoint's purpose,
 parameters, responses and required [permission](permissions.md) (`x-permission`). Load it into any OpenAPI
@@ -33,11 +33,7 @@ on all ports. It returns 403 in either of these cases:
 |---|---|---|"""
 
 
-def main() -> None:
-    print(HEAD)
-    routes = rows("api/routes.def", r"\w*ROUTE\w*")
-    for method, path, *_, summary in sorted(routes, key=lambda route: route[1]):
-        print(table_row(f"`{path}`", method, summary))
-
-
-main()
+def pages() -> Pages:
+    routes = sorted(rows("api/routes.def", r"\w*ROUTE\w*"), key=lambda route: route[1])
+    table = [table_row(f"`{path}`", method, summary) for method, path, *_, summary in routes]
+    return page("docs/reference/api.md", [HEAD, *table])
