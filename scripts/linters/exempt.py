@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Reads, checks and updates .lint-exempt, the list of files that are older than the linters.
+"""Reads, checks and updates .config/lint-exempt, the list of files that are older than the linters.
 
 An entry is identified by its origin, the path that the file had in commit BASE. A move changes only the
 entry's present path. So "the list only shrinks" means that every origin is in every earlier version.
@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from .tree import Finding
 
-LIST = ".lint-exempt"
+LIST = ".config/lint-exempt"
 BASE = "69b88bb5fd3586dee70f23b536cc1901b933dcdc"
 ARROW = " -> "
 # A moved file has at least this share of lines in common with its origin. Otherwise it is a new file.

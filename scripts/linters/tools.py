@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Decides which tool checks which file, runs the tools in parallel and turns their output into findings.
 
-The rules are in each tool's configuration file at the root. Missing tools are installed on first use.
+The rules are in .config, except for .clang-tidy, which editors look for at the root. Missing tools are
+installed on first use.
 """
 
 import concurrent.futures
@@ -29,6 +30,7 @@ DEPTHS = {"fast": [f"--checks={NO_SPELLING},-clang-analyzer-*"],
           "usual": [f"--checks={NO_SPELLING}", "--extra-arg=-Xclang", "--extra-arg=-analyzer-config",
                     "--extra-arg=-Xclang", "--extra-arg=max-nodes=15000"],
           "deep": []}
+ESLINT_CONFIG, TSC_CONFIG = ".config/eslint.config.cjs", ".config/tsconfig.json"
 NPM_PACKAGES = "tests/support/npm/linters.json"
 UNTYPED_FOLDERS = ("tests/", "chaos/")
 # clang-tidy, mypy and shellcheck can all print "PATH:LINE:COLUMN: LEVEL: TEXT [RULE]".
@@ -106,8 +108,8 @@ def clang_tidy(name: str, depth: str) -> list[Finding]:
 
 
 def ruff(names: list[str]) -> list[Finding]:
-    result = run(python_program("ruff"), "check", "--config=ruff.toml", "--no-cache", "--output-format=json",
-                 "--", *names)
+    result = run(python_program("ruff"), "check", "--config=.config/ruff.toml", "--no-cache",
+                 "--output-format=json", "--", *names)
     if result.returncode > 1:
         raise failure(result)
     return [Finding(relative(item["filename"]), item["location"]["row"], f"ruff {item['code']}",
@@ -118,21 +120,23 @@ def mypy(names: list[str], untyped: list[str]) -> list[Finding]:
     """`untyped` are the files that need no types. Typed code may call their functions all the same."""
     modules = sorted({Path(name).stem for name in untyped if name.endswith(".py")})
     allowed = [f"--untyped-calls-exclude={module}" for module in modules if module.isidentifier()]
-    result = run(python_program("mypy"), "--config-file=mypy.ini", *allowed, "--", *names)
+    result = run(python_program("mypy"), "--config-file=.config/mypy.ini", *allowed, "--", *names)
     return parse("mypy", GCC_FORMAT, result)
 
 
 def shellcheck(names: list[str]) -> list[Finding]:
-    return parse("shellcheck", GCC_FORMAT, run("shellcheck", "--format=gcc", "--", *names))
+    """Also reads the files that a script sources, and looks for them beside the script."""
+    result = run("shellcheck", "--format=gcc", "--external-sources", "--source-path=SCRIPTDIR", "--", *names)
+    return parse("shellcheck", GCC_FORMAT, result)
 
 
 def eslint(names: list[str]) -> list[Finding]:
-    keys = {name: cache.key(["eslint"], [name, "eslint.config.cjs", NPM_PACKAGES]) for name in names}
+    keys = {name: cache.key(["eslint"], [name, ESLINT_CONFIG, NPM_PACKAGES]) for name in names}
     changed = [name for name in names if not cache.is_clean(keys[name])]
     if not changed:
         return []
     modules = node_modules()
-    result = run(f"{modules}/.bin/eslint", "--config=eslint.config.cjs", "--format=json", "--", *changed,
+    result = run(f"{modules}/.bin/eslint", f"--config={ESLINT_CONFIG}", "--format=json", "--", *changed,
                  env={"NODE_PATH": modules})
     if result.returncode > 1 or not result.stdout:
         raise failure(result)
@@ -148,10 +152,10 @@ def eslint(names: list[str]) -> list[Finding]:
 
 def tsc(names: list[str], console: list[str]) -> list[Finding]:
     """tsc reads the whole console, because modules get their types from each other. Only `names` count."""
-    key = cache.key(["tsc", *names], [*console, "tsconfig.json", NPM_PACKAGES])
+    key = cache.key(["tsc", *names], [*console, TSC_CONFIG, NPM_PACKAGES])
     if cache.is_clean(key):
         return []
-    result = run(f"{node_modules()}/.bin/tsc", "--project", "tsconfig.json", "--pretty", "false")
+    result = run(f"{node_modules()}/.bin/tsc", "--project", TSC_CONFIG, "--pretty", "false")
     if re.search(r"^error TS", result.stdout, re.M):
         raise failure(result)
     # After a syntax error (TS1000 to TS1999) tsc checks no types at all, so that error counts in any file.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The rules of .lint-exempt, in a small git repository: it only shrinks, and it follows files that move."""
+"""The rules of .config/lint-exempt, in a small git repository: it only shrinks, and follows moved files."""
 
 import subprocess
 
@@ -34,6 +34,7 @@ class Repository:
         (self.root / name).write_text("".join(f"/* line {n} of {name} */\n" for n in range(20)))
 
     def list(self, *entries):
+        (self.root / LIST).parent.mkdir(exist_ok=True)
         (self.root / LIST).write_text("".join(f"{line}\n" for line in ("# A comment.", *entries)))
 
     def exempt(self):

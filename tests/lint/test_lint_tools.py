@@ -13,7 +13,7 @@ from tools import script
 
 ROOT = Path(__file__).resolve().parents[2]
 COPIED = ["scripts", "tests/support/npm", "src/formats/formats.def", ".clang-format", ".clang-tidy",
-          ".shellcheckrc", "compile_flags.txt", "eslint.config.cjs", "mypy.ini", "ruff.toml", "tsconfig.json"]
+          ".config", "compile_flags.txt"]
 SPDX = "SPDX-License-Identifier: Apache-2.0"
 C = f"/* {SPDX} */\n/* An example. */\n"
 PYTHON = f"# {SPDX}\n"
@@ -67,7 +67,7 @@ def make_tree(tree):
     for name in COPIED:
         (tree / name).parent.mkdir(parents=True, exist_ok=True)
         (shutil.copytree if (ROOT / name).is_dir() else shutil.copy)(ROOT / name, tree / name)
-    write(tree, EXEMPT | {".lint-exempt": "moved.c -> " + "\n".join(EXEMPT)})
+    write(tree, EXEMPT | {".config/lint-exempt": "moved.c -> " + "\n".join(EXEMPT)})
     # The tools are the installed ones, but the cache of clean results starts empty.
     (tree / "build/tools/npm").mkdir(parents=True)
     (tree / "build/tools/npm/linters").symlink_to(script("npm-install", "linters"))
@@ -123,7 +123,7 @@ def test_a_clean_fast_run_does_not_hide_the_analyzers_finding(tree):
 def test_a_clean_result_hides_no_later_fault_of_layout_or_includes(tree):
     header, included = "include/pantera/base/new.h", "include/pantera/base/sizes.h"
     write(tree, {header: C + '#include "pantera/base/sizes.h"\nextern size_t count;\n',
-                 included: C + "#include <stddef.h>\n", ".lint-exempt": header})
+                 included: C + "#include <stddef.h>\n", ".config/lint-exempt": header})
     assert lint(tree, header).returncode == 0
     write(tree, {included: C})
     assert f"{header}:1: alone: " in lint(tree, header).stdout
@@ -166,9 +166,9 @@ def test_a_clean_result_is_reused_until_a_header_or_the_configuration_changes(tr
 
 
 @pytest.mark.parametrize(("configuration", "name", "text"), [
-    ("ruff.toml", "tests/new.py", PYTHON),
+    (".config/ruff.toml", "tests/new.py", PYTHON),
     (".clang-tidy", "src/base/new.c", C),
-    ("eslint.config.cjs", "tests/new.mjs", ""),
+    (".config/eslint.config.cjs", "tests/new.mjs", ""),
 ])
 def test_a_tool_that_cannot_run_fails_the_lint(tree, configuration, name, text):
     write(tree, {configuration: "[ broken", name: text})
@@ -179,9 +179,9 @@ def test_a_tool_that_cannot_run_fails_the_lint(tree, configuration, name, text):
 
 def test_the_list_is_checked_without_git(tree):
     (tree / "scripts/old.py").unlink()
-    result = lint(tree, ".lint-exempt")
+    result = lint(tree, ".config/lint-exempt")
     assert result.returncode == 1
-    assert ".lint-exempt:3: exempt: scripts/old.py is gone" in result.stdout
+    assert ".config/lint-exempt:3: exempt: scripts/old.py is gone" in result.stdout
     assert "is checked in part" in result.stdout
 
 
