@@ -3,6 +3,7 @@
 import argparse
 import concurrent.futures
 import dataclasses
+import datetime
 import os
 import sys
 import textwrap
@@ -11,6 +12,7 @@ import time
 from typing import NoReturn
 
 from . import interrupt, machine, names, parts, report
+from .night import Night
 from .parts import Tier
 from .plans import Planner, Step, UsageError
 from .report import Part, Result
@@ -21,10 +23,13 @@ COMMANDS = """\
 scripts/test                     the quick tier: unit tests, every format, and a cluster of three nodes
 scripts/test NAME...             the tests of an area, format or file, without the long ones
 scripts/test full                all tests except the long ones; this is what CI runs
-scripts/test long [NAME...]      only the long tests
-scripts/test long --shard SHARD  one shard of the long tests; repeat the option to run several
-scripts/test all [NAME...]       the full tier and the long one
+scripts/test long                tonight's share of the long tests
+scripts/test long --shard SHARD  one shard of that; repeat the option to run several
+scripts/test long NAME...        all long tests of an area, format or file
+scripts/test all [NAME...]       the full tier and all long tests
 
+--night DATE   runs the share and the simulation's seeds of another night, such as 2027-01-04
+--week         runs the shares of all seven nights, as before a release
 --resume       leaves out what has already passed with the same sources
 --list-shards  prints the names of the shards that make up the long tier
 """
@@ -88,17 +93,27 @@ def perform_all(plan: list[Step]) -> list[Part]:
     return done + [future.result() for future in started]
 
 
-def shard_steps(chosen: list[str], resume: bool) -> list[Step]:
-    return [step for name in chosen for step in Planner(Tier("long"), resume).shard(name)]
+def shard_plan(chosen: list[str], night: Night, resume: bool) -> Plan:
+    steps = [step for name in chosen for step in Planner(Tier("long", night), resume).shard(name)]
+    others = f"  the other nights' cases: add --week for those, or --night {night.date} to repeat this run"
+    return Plan(steps, () if night.is_whole_week else (others, ""))
 
 
 def whole_plan(tier: Tier, resume: bool) -> Plan:
     for shortcoming in machine.shortcomings(tier.has_long):
         print(f"scripts/test: warning: {shortcoming}", file=sys.stderr)
     steps = [] if tier.name == "long" else Planner(Tier("full"), resume).full()
-    if tier.has_long:
-        return Plan(steps + shard_steps(list(SHARDS), resume))
-    return Plan(steps, BEYOND_FULL)
+    if not tier.has_long:
+        return Plan(steps, BEYOND_FULL)
+    long = shard_plan(list(SHARDS), tier.night, resume)
+    return Plan(steps + long.steps, long.not_run)
+
+
+def date_of(text: str) -> datetime.date:
+    try:
+        return datetime.date.fromisoformat(text)
+    except ValueError:
+        raise UsageError(f"--night takes a date such as 2027-01-04, not '{text}'") from None
 
 
 def plan_of(words: list[str]) -> Plan:
@@ -106,6 +121,8 @@ def plan_of(words: list[str]) -> Plan:
     parser.add_argument("words", nargs="*")
     parser.add_argument("--shard", action="append")
     parser.add_argument("--resume", action="store_true")
+    parser.add_argument("--night", default=datetime.date.today().isoformat())
+    parser.add_argument("--week", action="store_true")
     options = parser.parse_intermixed_args(words)
     tiers = {word for word in options.words if word in TIERS}
     chosen = [word for word in options.words if word not in TIERS]
@@ -114,11 +131,12 @@ def plan_of(words: list[str]) -> Plan:
     if wrong := machine.wrong_numbers():
         raise UsageError("; ".join(wrong))
 
+    night = Night(date_of(options.night), is_whole_week=options.week or options.words != ["long"])
     if options.shard:
         if options.words != ["long"]:
             raise UsageError("only the whole long tier has shards; run scripts/test long --shard SHARD")
-        return Plan(shard_steps(options.shard, options.resume))
-    planner = Planner(Tier(tiers.pop() if tiers else "full"), options.resume)
+        return shard_plan(options.shard, night, options.resume)
+    planner = Planner(Tier(tiers.pop() if tiers else "full", night), options.resume)
     if options.words in ([], ["quick"]):
         return Plan(planner.quick(), BEYOND_QUICK)
     if chosen:

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the tests need from the machine and from their environment."""
 import os
+import pathlib
 import shutil
 
 from .names import ROOT
@@ -20,6 +21,11 @@ def environment() -> dict[str, str]:
     return env
 
 
+def tools_folder() -> pathlib.Path:
+    """Whatever is worth keeping between runs."""
+    return ROOT / (os.environ.get("PANTERA_TOOLS") or "build/tools")
+
+
 def wrong_numbers() -> list[str]:
     values = {name: os.environ.get(name, "1") for name in (f"PANTERA_TEST_{word}" for word in NUMBERS)}
     return [f"{name} must be a whole number, not '{value}'" for name, value in values.items()
@@ -35,6 +41,6 @@ def shortcomings(has_long: bool) -> list[str]:
               if not shutil.which(program)]
     if has_long and not any(map(shutil.which, ("micromamba", "mamba", "conda"))):
         found.append("without micromamba, mamba or conda, the long tests with tools of conda-forge will fail")
-    if " " in os.environ.get("PANTERA_TOOLS", str(ROOT)):
+    if " " in str(tools_folder()):
         found.append("LD_PRELOAD cannot name a path with a space; set PANTERA_TOOLS to a folder without one")
     return found

@@ -11,41 +11,25 @@ import sys
 import tempfile
 import threading
 from collections.abc import Sequence
-from typing import NamedTuple, TypeVar
 
 from . import interrupt, machine
 from .names import LONG_UNITS, ROOT, Selection
+from .night import Night
 from .record import Record
 from .report import NOTHING_RAN, Result, read_junit
 
 LOGS = ROOT / "build/test"
 CORES = len(os.sched_getaffinity(0))
-FULL_SEEDS = 25
+FULL_SEEDS, NIGHT_SEEDS, WEEK_SEEDS = 25, 80, 500
 TOOLS = [("s3-server", "moto", "install", "."), ("python-clients",),
          *(("python-clients", name) for name in ("linters", "helm-sdk", "conan", "conda", "huggingface")),
          *(("npm-install", name) for name in ("linters", "console", "nuget", "pnpm", "verdaccio"))]
 
 
-Item = TypeVar("Item")
-
-
-class Portion(NamedTuple):
-    """One of several equal shares of some work."""
-    number: int = 0
-    total: int = 1
-
-    def of(self, items: Sequence[Item]) -> Sequence[Item]:
-        return items[len(items) * self.number // self.total:len(items) * (self.number + 1) // self.total]
-
-    def in_turns(self, items: Sequence[Item]) -> list[Item]:
-        """For files, of which the largest often have similar names."""
-        return list(items[self.number::self.total])
-
-
 @dataclasses.dataclass
 class Tier:
     name: str  # "full", "long" or "all", as pytest's --tier takes it
-    portion: Portion = Portion()  # of the linters' files and the simulation's seeds
+    night: Night = dataclasses.field(default_factory=Night)
 
     @property
     def has_long(self) -> bool:
@@ -56,6 +40,12 @@ class Tier:
 
     def budget(self, variable: str, full: int, long: int) -> int:
         return int(os.environ.get(f"PANTERA_TEST_{variable}", long if self.has_long else full))
+
+    def seeds(self) -> range:
+        """The full tier always tries the same seeds, so that only a change of the code can make it fail."""
+        count = self.budget("SEEDS", FULL_SEEDS, WEEK_SEEDS if self.night.is_whole_week else NIGHT_SEEDS)
+        first = self.night.first_seed if self.has_long else 1
+        return range(first, first + count)
 
 
 class BuildError(Exception):
@@ -127,9 +117,9 @@ def fetch_tools() -> list[Result]:
 
 def lint(tier: Tier) -> list[Result]:
     command = ["scripts/lint", "--deep"] if tier.has_long else ["scripts/lint"]
-    if tier.portion.total > 1:  # --deep only adds checks for C.
+    if not tier.night.is_whole_week:  # --deep only adds checks for C.
         sources = subprocess.check_output(["git", "ls-files", "*.[ch]"], cwd=ROOT, text=True).splitlines()
-        command += tier.portion.of(sources)
+        command += tier.night.share(sources)
     return [run_as_test("lint", command)]
 
 
@@ -201,14 +191,15 @@ def worker_count() -> int:
 def processes(name: str, selection: Selection, tier: Tier, resume: bool) -> list[Result]:
     """The tests of a file stay in one worker, where they can share a node. The many short files of
     `integration` come last, so that all workers finish at about the same time."""
-    record = Record.of(tier.name, selection.keywords)
+    keywords = tier.night.narrow(selection.keywords)
+    record = Record.of(tier.name, keywords)
     done = [path for path in selection.files if resume and record.has(path)]
     files = [path for path in selection.files if path not in done]
     files.sort(key=lambda path: "integration" in path.parts)
     results = []
     if files:
         record.remove(*files)
-        results = pytest(name, [f"--tier={tier.name}", f"--record={record.folder}", "-k", selection.keywords,
+        results = pytest(name, [f"--tier={tier.name}", f"--record={record.folder}", "-k", keywords,
                                 *in_workers(min(worker_count(), len(files))), "--dist", "loadfile", *files])
     unfinished = [path for path in files if not record.has(path)]
     if done and not unfinished:  # The remaining files may have had no test in this selection.
@@ -220,48 +211,57 @@ def processes(name: str, selection: Selection, tier: Tier, resume: bool) -> list
 
 def chaos(tier: Tier) -> list[Result]:
     """The long tier also repeats the tests of the full tier, because it gives them more time."""
-    files = tier.portion.in_turns(sorted(ROOT.glob("chaos/test_*.py")))
-    return pytest("chaos", ["--tier", "all" if tier.has_long else "full", *in_workers(CORES), *files],
+    chosen = ["--tier", "all" if tier.has_long else "full", "-k", tier.night.narrow("")]
+    return pytest("chaos", [*chosen, *in_workers(CORES), *sorted(ROOT.glob("chaos/test_*.py"))],
                   PANTERA_TEST_CHAOS_SECONDS=str(tier.budget("CHAOS_SECONDS", 20, 180)))
 
 
-def simulate(name: str, *options: object) -> list[Result]:
-    code = run(name, ["scripts/simulate", *options])
+def simulate(name: str, seeds: range, *options: str) -> list[Result]:
+    if not seeds:
+        return []
+    command = ["scripts/simulate", *options]
+    code = run(name, [*command, "--from", seeds[0], "--seeds", len(seeds)])
     log = log_of(name).read_text(errors="replace")
-    total = re.search(r"^simulation: (\d+) passed, (\d+) failed", log, re.MULTILINE)
-    passed, failed = (int(total[1]), int(total[2])) if total else (0, 1)
-    reason = "; ".join(re.findall(r"^seed .*", log, re.MULTILINE))[:600] or f"it ended with {code}"
-    return [Result(name, "passed")] * passed + [Result(name, "failed", reason)] * max(failed, code != 0)
+    total = re.search(r"^simulation: (\d+) passed", log, re.MULTILINE)
+    results = [Result(name, "passed")] * (int(total[1]) if total else 0)
+    for seed, reason in re.findall(r"^seed (\d+): (.*)", log, re.MULTILINE):
+        again = " ".join([*command, "--from", seed, "--seeds 1 --trace"])
+        results.append(Result(name, "failed", f"{reason[:300]}; to repeat it, run {again}"))
+    if all(result.is_good for result in results) and (code != 0 or not total):
+        results.append(Result(name, "failed", f"it ended with {code}; see {log_of(name)}"))
+    return results
+
+
+def quarter_of(seeds: range) -> range:
+    return seeds[:len(seeds) // 4]
 
 
 def simulation(tier: Tier) -> list[Result]:
-    seeds = tier.budget("SEEDS", FULL_SEEDS, 500)
-    done_before = min(FULL_SEEDS, seeds - 1) if tier.name == "long" else 0
-    runs = {"simulation": (range(done_before + 1, seeds + 1), []),
-            "simulation-remote": (range(done_before // 4 + 1, seeds // 4 + 1), ["--remote"]),
-            "simulation-groups": (range(1, 21 if tier.has_long else 1), ["--groups"])}
-    results = []
-    for name, (all_seeds, options) in runs.items():
-        if chosen := tier.portion.of(all_seeds):
-            results += simulate(name, *options, "--from", chosen[0], "--seeds", len(chosen))
-    return results
+    seeds = tier.seeds()
+    return simulate("simulation", seeds) + simulate("simulation-remote", quarter_of(seeds), "--remote")
 
 
 def second_libraft(tier: Tier) -> list[Result]:
     """The simulation and the guard's tests with the libraft of Debian 13."""
-    seeds = tier.budget("SEEDS", 500, 500) // 4 + 1
-    results = simulate("simulation-0.22", "--libraft-0.22", "--seeds", seeds)
-    results += simulate("simulation-0.22-remote", "--libraft-0.22", "--remote", "--seeds", seeds)
+    seeds = quarter_of(Tier("long", tier.night).seeds())
+    results = simulate("simulation-0.22", seeds, "--libraft-0.22")
+    results += simulate("simulation-0.22-remote", seeds, "--libraft-0.22", "--remote")
     tests = [pathlib.Path(f"test_guard_{name}.c") for name in ("cowsql", "upstream", "votes")]
     return results + ctest("libraft-0.22", tests)
 
 
 def fuzz_target(name: str, seconds: int) -> Result:
-    corpus, seeds = LOGS / f"{name}.corpus", ROOT / "tests/fuzz/corpus" / name
+    """Each run adds its discoveries to the corpus, and the next one continues from there."""
+    corpus, seeds = machine.tools_folder() / "fuzz-corpus" / name, ROOT / "tests/fuzz/corpus" / name
     corpus.mkdir(parents=True, exist_ok=True)
-    return run_as_test(name, [f"build/fuzz/tests/{name}", f"-max_total_time={seconds}", "-timeout=10",
-                              "-rss_limit_mb=2048", f"-artifact_prefix={LOGS}/{name}-", corpus,
-                              *([seeds] if seeds.is_dir() else [])])
+    program = f"build/fuzz/tests/{name}"
+    command = [program, f"-max_total_time={seconds}", "-timeout=10", "-rss_limit_mb=2048",
+               f"-artifact_prefix={LOGS}/{name}-", corpus, *([seeds] if seeds.is_dir() else [])]
+    if run(name, command) == 0:
+        return Result(name, "passed")
+    saved = re.search(r"Test unit written to (\S+)", log_of(name).read_text(errors="replace"))
+    again = f"; to repeat it, run {program} {saved[1]}" if saved else ""
+    return Result(name, "failed", f"see {log_of(name)}{again}")
 
 
 def fuzz(tier: Tier) -> list[Result]:

@@ -51,8 +51,7 @@ class Planner:
 
     def recorded(self, name: str, action: Action, *packages: str) -> Step:
         """A step that a resumed run repeats as a whole, unless it has passed."""
-        number, total = self.tier.portion
-        key = f"{name} {number + 1} of {total}" if total > 1 else name
+        key = f"{name} ({self.tier.night.name})"
         subjects: list[Subject] = [key, *names.ROOT.glob(f"{name}/test_*.py")]  # Only chaos has such files.
 
         def run() -> list[Result]:
@@ -111,9 +110,7 @@ class Planner:
             return [self.newest_clients()]
         if name not in shards.SHARDS:
             raise UsageError(f"there is no shard '{name}'")
-        shard = shards.SHARDS[name]
-        fixed_steps = Planner(Tier(self.tier.name, shard.portion), self.resume).fixed_steps()
-        steps = [fixed_steps[part] for part in shard.parts]
+        steps = [self.fixed_steps()[part] for part in shards.SHARDS[name].parts]
         selection = shards.selection(name)
         if selection.files:
             steps.append(self.processes(f"long-{name}", selection, *needs.of_files(selection.files)))

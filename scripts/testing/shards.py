@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The shards of the long tier. Each should take about 15 minutes on two cores; split one that outgrows that.
+"""The shards of the long tier, which a workflow runs in parallel.
 
 A file belongs to the first shard that names it or its folder. The last shard takes all the others, so a new
 test cannot be left out."""
@@ -7,12 +7,9 @@ import dataclasses
 
 from . import names
 from .names import Selection
-from .parts import Portion
 
 # These conditions of tests/conformance have their own shards. Other cases stay with their file.
-SANITIZED = ("leaving_clients", "harsh")
-CONDITIONS = ("one_node", "mixed_old_leader", "mixed_new_leader", "slow_s3", "small_caches", "repeated_gets",
-              "two_regions", *SANITIZED)
+CONDITIONS = ("mixed_old_leader", "mixed_new_leader", "two_regions", "leaving_clients", "harsh")
 
 
 @dataclasses.dataclass
@@ -20,26 +17,13 @@ class Shard:
     parts: tuple[str, ...] = ()  # the names of steps that are not pytest files
     tests: tuple[str, ...] = ()  # the names of folders and files
     condition: str = ""
-    portion: Portion = Portion()
-
-
-def divided(name: str, count: int, shard: Shard) -> dict[str, Shard]:
-    """Makes the shards NAME_1 to NAME_COUNT, which share its files or seeds."""
-    return {f"{name}_{n + 1}": dataclasses.replace(shard, portion=Portion(n, count)) for n in range(count)}
 
 
 SHARDS = {
-    **divided("lint", 4, Shard(parts=("lint",))),
-    "unit": Shard(parts=("unit",)),
-    **divided("simulation", 4, Shard(parts=("simulation",))),
-    "libraft": Shard(parts=("libraft",)),
-    "tsan": Shard(parts=("tsan",)),
-    "fuzz": Shard(parts=("fuzz",)),
-    **divided("chaos", 3, Shard(parts=("chaos",))),
-    **divided("conformance", 2, Shard(tests=("conformance",))),
-    **{name: Shard(condition=name) for name in CONDITIONS if name not in SANITIZED},
-    **divided("leaving_clients", 2, Shard(condition="leaving_clients")),
-    **divided("harsh", 4, Shard(condition="harsh")),
+    **{part: Shard(parts=(part,))
+       for part in ("lint", "unit", "simulation", "libraft", "tsan", "fuzz", "chaos")},
+    "conformance": Shard(tests=("conformance",)),
+    **{name: Shard(condition=name) for name in CONDITIONS},
     "month": Shard(tests=("test_month",)),
     "compat": Shard(tests=("compat", "contract")),
     "debian_13": Shard(tests=("test_debian_13",)),
@@ -74,4 +58,4 @@ def selection(name: str) -> Selection:
         files = [path for path in names.pytest_files()
                  if shard_of(path.with_suffix("").parts).tests == shard.tests]
         keywords = " and ".join(f"not condition:{condition}" for condition in CONDITIONS)
-    return Selection([], shard.portion.in_turns(sorted(files)), keywords)
+    return Selection([], sorted(files), keywords)

@@ -3,7 +3,7 @@
 and a sample of the formats for the cases that are marked costly."""
 import pytest
 
-from conditions import CONDITIONS, KINDS
+from conditions import CONDITIONS, KINDS, ON_REQUEST
 
 # Manifests and layers, an index made from rows, a document for each package, and one for the repository.
 SAMPLE_FORMATS = ("docker", "maven", "npm", "deb")
@@ -11,7 +11,7 @@ SAMPLE_FORMATS = ("docker", "maven", "npm", "deb")
 
 @pytest.fixture(scope="module", params=CONDITIONS)
 def place(request, tmp_path_factory):
-    with CONDITIONS[request.param].place(tmp_path_factory.mktemp("conformance")) as running:
+    with (CONDITIONS | ON_REQUEST)[request.param].place(tmp_path_factory.mktemp("conformance")) as running:
         yield running
 
 

@@ -88,30 +88,13 @@ def test_results_belong_to_one_program_and_its_settings(monkeypatch, tmp_path):
     assert len({first, second, digest()}) == 3
 
 
-def test_divided_shards_run_each_seed_once(monkeypatch):
-    seeds = {"simulation": [], "simulation-groups": [], "simulation-remote": []}
-
-    def simulate(name, *options):
-        *_, first, _, count = options
-        seeds[name] += range(first, first + count)
-        return []
-
-    monkeypatch.setattr(parts, "simulate", simulate)
-    monkeypatch.delenv("PANTERA_TEST_SEEDS", raising=False)
-    for shard in shards.SHARDS.values():
-        if "simulation" in shard.parts:
-            parts.simulation(parts.Tier("long", shard.portion))
-    assert seeds == {"simulation": list(range(26, 501)), "simulation-groups": list(range(1, 21)),
-                     "simulation-remote": list(range(7, 126))}
-
-
 def test_the_files_of_the_weekly_shard_exist():
     found = names.matching(*shards.NEWEST_FILES).files
     assert sorted(path.stem for path in found) == sorted(shards.NEWEST_FILES)
 
 
 def test_every_part_and_file_is_in_exactly_one_shard():
-    in_shards = [part for shard in shards.SHARDS.values() for part in shard.parts if not shard.portion.number]
+    in_shards = [part for shard in shards.SHARDS.values() for part in shard.parts]
     assert sorted(in_shards) == sorted(plans.Planner(parts.Tier("long")).fixed_steps())
 
     def files_under(condition):

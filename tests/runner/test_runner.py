@@ -40,7 +40,7 @@ def fixture_run(tmp_path):
 
     def run(*options):
         code = subprocess.call([sys.executable, "-m", "pytest", "-q", "--junitxml=out.xml", "test_sample.py",
-                                *options], cwd=tmp_path)
+                                "-o", f"pythonpath={names.ROOT}/scripts", *options], cwd=tmp_path)
         results = report.read_junit(tmp_path / "out.xml", code)
         return {result.name.rpartition("::")[2]: result for result in results}
     return run

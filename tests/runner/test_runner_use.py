@@ -76,6 +76,7 @@ def test_a_runner_without_results_fails_once_and_says_why(tmp_path, sample, word
     (["all", "quick"], "2", "choose one of"),
     (["--shard", "tsan"], "2", "run scripts/test long --shard SHARD"),
     (["long", "--shard", "3/8"], "2", "there is no shard '3/8'"),
+    (["long", "--night", "Monday"], "2", "--night takes a date such as 2027-01-04, not 'Monday'"),
     (["--fast"], "2", "unrecognized arguments: --fast"),
     (["mfa"], "auto", "PANTERA_TEST_WORKERS must be a whole number, not 'auto'")])
 def test_wrong_use_is_refused_with_the_usage(capsys, monkeypatch, words, workers, reason):

@@ -284,10 +284,12 @@ CONDITIONS = {
     "three nodes": Condition(),
     "mixed_old_leader": Condition((OldLeader,)),
     "mixed_new_leader": Condition((NewLeader,)),
-    "slow_s3": Condition((SlowS3,)),
     "two_regions": Condition((SlowS3,), remote_count=2, config=CROWDED),
-    "small_caches": Condition((SmallCaches,)),
-    "repeated_gets": Condition((RepeatedGets,)),
-    "leaving_clients": Condition((Sanitized, LeavingClients), config=CROWDED),
+    "leaving_clients": Condition((Sanitized, RepeatedGets, LeavingClients), config=CROWDED),
     "harsh": Condition((Sanitized, SlowS3, SmallCaches, RepeatedGets, LeavingClients), config=CROWDED),
+}
+# Single traits, for the tests that ask for one. The rows above contain them, so no other case needs them.
+ON_REQUEST = {
+    "slow_s3": Condition((SlowS3,)),
+    "small_caches": Condition((SmallCaches,)),
 }

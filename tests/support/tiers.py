@@ -1,8 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A pytest plugin that selects the tests of a tier, and records the processor time of each test."""
+"""A pytest plugin that selects the tests of a tier, spreads the long ones over the nights of a week,
+and records the processor time of each test."""
+import collections
 import os
+import zlib
 
 import pytest
+
+from testing import night
 
 STARTED = pytest.StashKey[float]()
 
@@ -16,8 +21,24 @@ def tier_of(item):
     return "long" if item.get_closest_marker("long") else "full"
 
 
+def assign_weekdays(items):
+    """A test with more long cases than the week has nights runs each case on one night, in turn. The cases
+    are usually formats, conditions or seeds. Every test still runs every night."""
+    nights = len(night.WEEKDAYS)
+    cases_by_test = collections.defaultdict(list)
+    for item in items:
+        if tier_of(item) == "long":
+            cases_by_test[item.nodeid.partition("[")[0]].append(item)
+    for test, cases in cases_by_test.items():
+        if len(cases) > nights:
+            first = zlib.crc32(test.encode())  # Otherwise Monday would get the most.
+            for turn, case in enumerate(sorted(cases, key=lambda case: case.nodeid), first):
+                case.extra_keyword_matches.add(night.keyword(turn % nights))
+
+
 def pytest_collection_modifyitems(config, items):
     """pytest counts the tests of the other tier as deselected, so no test vanishes without a trace."""
+    assign_weekdays(items)
     tier = config.getoption("--tier")
     wanted, others = [], []
     for item in items:

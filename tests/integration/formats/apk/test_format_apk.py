@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from apk_kit import INDEX, Reader, Signer, checksum, entries, entry, index_of, members, package, stream
-from conditions import CONDITIONS, KINDS
+from conditions import KINDS, ON_REQUEST
 from format_bench import WEEK
 from upstream import Upstream
 
@@ -240,7 +240,7 @@ def test_the_setup_adds_only_urls_that_have_an_index(place):
 def test_every_node_signs_alike_also_during_an_outage(vendor, tmp_path):
     """On three nodes with a bucket."""
     apk = KINDS["apk"]
-    with CONDITIONS["slow_s3"].place(tmp_path) as site, contextlib.closing(Upstream()) as up:
+    with ON_REQUEST["slow_s3"].place(tmp_path) as site, contextlib.closing(Upstream()) as up:
         offer(SimpleNamespace(up=up), {("dep", "1-r0"): 30, ("dep", "2-r0"): 1}, sign=vendor.signed)
         hosted = site.repository(apk)
         proxy = site.proxy_of(apk, [{"url": up.url, "public_key": vendor.public}], cooldown=WEEK)

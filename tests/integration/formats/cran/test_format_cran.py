@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from conditions import CONDITIONS, KINDS
+from conditions import KINDS, ON_REQUEST
 from cran_kit import package, run_r, sources
 from format_bench import WEEK
 from relays import days_ago
@@ -84,7 +84,7 @@ def install_version(name, version):
 
 def test_r_installs_through_a_cooldown_and_an_outage(tmp_path):
     """On three nodes with a bucket."""
-    with CONDITIONS["slow_s3"].place(tmp_path) as place, contextlib.closing(Mirror(tmp_path / "cran")) as up:
+    with ON_REQUEST["slow_s3"].place(tmp_path) as place, contextlib.closing(Mirror(tmp_path / "cran")) as up:
         up.release("lib", "1.0", 30)
         up.release("tool", "0.9", 30)
         up.release("tool", "1.0", 1)
