@@ -1,5 +1,6 @@
-# The long tier, with one job for each shard. It runs every night, and before a release is published.
-# Once a week, it runs the shard `newest` instead, which tries the latest release of each client.
+# The long tier, with one job for each shard. The nightly run takes that night's share, and a run before a
+# release or on demand takes the whole week's. Once a week, it runs the shard `newest` instead, which tries
+# the latest release of each client.
 name: long
 
 on:
@@ -16,44 +17,74 @@ defaults:
   run:
     shell: bash
 
+env:
+  LANG: C.UTF-8
+  PANTERA_TOOLS: /var/cache/pantera-tools
+  # The job `build` fills the compiler's cache, so that the shards only link.
+  CMAKE_C_COMPILER_LAUNCHER: ccache
+  CCACHE_DIR: /var/cache/pantera-compiler
+  CCACHE_MAXSIZE: 2G
+  CCACHE_DEPEND: "1"
+
 jobs:
-  list:
+  build:
     runs-on: ubuntu-24.04
-    timeout-minutes: 5
+    timeout-minutes: 45
+    container: debian:12
     outputs:
       shards: ${{ steps.list.outputs.shards }}
+      share: ${{ steps.list.outputs.share }}
     steps:
+      - name: Install what the checkout and the caches need
+        run: |
+          apt-get update
+          apt-get install -y --no-install-recommends ca-certificates ccache git jq python3 zstd
+          git config --system --add safe.directory '*'
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: actions/cache@v4
+        with:
+          path: ${{ env.CCACHE_DIR }}
+          key: compiler-${{ github.sha }}
+          restore-keys: compiler-
+      - name: Compile the builds that several shards use
+        run: |
+          scripts/deps unit
+          scripts/build-preset release panterad simulate
+          scripts/build-preset debug
       - id: list
         env:
-          IS_WEEKLY: ${{ github.event.schedule == '17 12 * * 1' }}
+          SCHEDULE: ${{ github.event.schedule }}
         run: |
-          names=newest
-          [ "$IS_WEEKLY" = true ] || names=$(scripts/test --list-shards)
+          names=$(scripts/test --list-shards)
+          share=--week
+          case $SCHEDULE in
+            "17 2 * * *") share=--night=$(date +%F) ;;
+            "17 12 * * 1") names=newest ;;
+          esac
           shards=$(jq --null-input --raw-input --compact-output '[inputs]' <<<"$names")
-          echo "shards=$shards" >>"$GITHUB_OUTPUT"
+          printf '%s\n' "shards=$shards" "share=$share" >>"$GITHUB_OUTPUT"
 
   shard:
-    needs: list
+    needs: build
     strategy:
       fail-fast: false
       matrix:
-        shard: ${{ fromJSON(needs.list.outputs.shards) }}
+        shard: ${{ fromJSON(needs.build.outputs.shards) }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 180
     container:
       image: debian:12
       options: --privileged --init --shm-size 2g # as in test.yml
     env:
-      LANG: C.UTF-8
       SHARD: ${{ matrix.shard }}
+      SHARE: ${{ needs.build.outputs.share }}
     steps:
       - name: Install git, without which the checkout has no history
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends ca-certificates curl git
+          apt-get install -y --no-install-recommends ca-certificates ccache curl git zstd
           git config --system --add safe.directory '*'
       - uses: actions/checkout@v5
         with:
@@ -68,7 +99,17 @@ jobs:
         with:
           init-shell: none
           micromamba-binary-path: /usr/local/bin/micromamba
-      - run: scripts/test long --shard "$SHARD"
+      - uses: actions/cache/restore@v4
+        with:
+          path: ${{ env.CCACHE_DIR }}
+          key: compiler-${{ github.sha }}
+      - name: Keep the shard's clients, earlier releases, lint results and fuzz corpora
+        uses: actions/cache@v4
+        with:
+          path: ${{ env.PANTERA_TOOLS }}
+          key: long-${{ matrix.shard }}-${{ github.run_id }}
+          restore-keys: long-${{ matrix.shard }}-
+      - run: scripts/test long "$SHARE" --shard "$SHARD"
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

@@ -44,6 +44,7 @@ jobs:
         with:
           path: ${{ env.PANTERA_TOOLS }}
           key: tools-${{ hashFiles('scripts/**', 'tests/support/**') }}
+          restore-keys: tools-
       - run: .ci/run
       - if: failure()
         uses: actions/upload-artifact@v4
