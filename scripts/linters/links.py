@@ -2,7 +2,7 @@
 """Every relative link in a Markdown file leads to a file or folder, and its anchor to a heading.
 
 The same holds for the pages that messages, alerts and comments name by their path from the root. The manual's
-index links to every page."""
+index links to every page for users, and CONTRIBUTING.md to those for contributors."""
 
 import re
 from collections import Counter
@@ -18,6 +18,7 @@ RELATIVE_LINK = re.compile(r"\]\((?![a-z]+:)([^)\s]+)")
 # A message names a section with an anchor, or in quotes before the path.
 MENTION = re.compile(r"""(?:['"]([A-Z][\w ,-]*)\\?['"] in )?(?<![\w/.-])(docs/[\w/.-]+\.md(?:#[\w-]+)?)""")
 INDEX = "docs/README.md"
+CONTRIBUTORS_INDEX = "CONTRIBUTING.md"
 
 
 def prose(page: Path) -> str:
@@ -62,12 +63,18 @@ def broken(root: Path, name: str, base: Path, links: Iterable[tuple[int, str]]) 
             yield Finding(name, number, "link", f"no such heading: {link}")
 
 
-def unlisted(root: Path, names: Iterable[str]) -> Iterator[Finding]:
-    """The page on the architecture lists the decisions, so the index leaves them out."""
-    listed = {INDEX, *(f"docs/{link}" for _, link in links_of(root / INDEX))}
+def index_of(name: str) -> str | None:
+    """The page that must link to this one. The page on the architecture links to the decisions' folder."""
+    if name.startswith("docs/contributing/") and name.endswith(".md"):
+        return CONTRIBUTORS_INDEX
+    return INDEX if re.fullmatch(r"docs/(?!adr/).*\.md", name) and name != INDEX else None
+
+
+def unlisted(root: Path, index: str, names: Iterable[str]) -> Iterator[Finding]:
+    listed = {(Path(index).parent / link).as_posix() for _, link in links_of(root / index)}
     for name in names:
-        if re.fullmatch(r"docs/(?!adr/).*\.md", name) and name not in listed:
-            yield Finding(name, 1, "link", f"{INDEX} does not link to this page")
+        if index_of(name) == index and name not in listed:
+            yield Finding(name, 1, "link", f"{index} does not link to this page")
 
 
 def check(root: Path, names: Collection[str]) -> Iterator[Finding]:
@@ -78,5 +85,6 @@ def check(root: Path, names: Collection[str]) -> Iterator[Finding]:
         # Tests make up paths, and read the manuals of earlier releases.
         if name.endswith(".md") or not name.startswith("tests/"):
             yield from broken(root, name, root, mentions_of(file))
-    if INDEX in names:
-        yield from unlisted(root, names)
+    for index in (INDEX, CONTRIBUTORS_INDEX):
+        if index in names:
+            yield from unlisted(root, index, names)

@@ -36,9 +36,16 @@ def test_pages_in_messages(tmp_path, text, problem):
     assert list(links.check(tmp_path, ["main.c"])) == ([("main.c", 1, "link", problem)] if problem else [])
 
 
-def test_the_index_lists_every_page(tmp_path):
-    pages = {"docs/README.md": "[a](a.md)", "docs/a.md": "", "docs/b.md": "", "docs/adr/1.md": ""}
-    (tmp_path / "docs/adr").mkdir(parents=True)
+def test_every_page_is_in_the_index_for_its_readers(tmp_path):
+    pages = {
+        "docs/README.md": "[a](a.md) [d](contributing/d.md)", "docs/a.md": "", "docs/b.md": "",
+        "CONTRIBUTING.md": "[b](docs/b.md) [c](docs/contributing/c.md)",
+        "docs/contributing/c.md": "", "docs/contributing/d.md": "", "docs/adr/1.md": "",
+    }
     for name, text in pages.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text)
-    assert [finding.path for finding in links.check(tmp_path, pages)] == ["docs/b.md"]
+    assert [(finding.path, finding.text) for finding in links.check(tmp_path, pages)] == [
+        ("docs/b.md", "docs/README.md does not link to this page"),
+        ("docs/contributing/d.md", "CONTRIBUTING.md does not link to this page"),
+    ]

@@ -5,6 +5,12 @@ import assert from 'node:assert/strict';
 import {fill, follow, heading, home, inspect, order, page, run, see, signIn} from './browser.mjs';
 
 const MANUAL = '/console/manual/';
+const FIRST_PAGES = [
+  'tutorial', 'glossary', 'operate/install', 'guide/repositories', 'guide/clients', 'guide/roles', 'guide/ci',
+  'guide/cooldown', 'guide/blocks', 'troubleshooting', 'operate/https', 'guide/storage', 'operate/backup',
+  'operate/upgrades', 'operate/monitoring', 'operate/retention', 'operate/recovery'
+];
+const FOR_CONTRIBUTORS = /\/(adr\/|contributing\/|CONTRIBUTING)/;
 const ANSWERS = {
   'How do I pull an image from Kubernetes?': 'guide/ci.md#pull-images-from-kubernetes',
   'dependency confusion': 'guide/repositories.md#preventing-dependency-confusion',
@@ -20,7 +26,16 @@ async function search(query) {
   return page.locator('.manual-results a').evaluateAll((links) => links.map((a) => a.getAttribute('href')));
 }
 
+async function contents() {
+  const links = await page.locator('article a').evaluateAll((all) => all.map((a) => a.getAttribute('href')));
+  assert.deepEqual(links.slice(0, FIRST_PAGES.length), FIRST_PAGES.map((path) => `${MANUAL}docs/${path}.md`));
+  assert.deepEqual(links.filter((link) => FOR_CONTRIBUTORS.test(link)), []);
+}
+
 async function searching() {
+  const hits = await search('libraft guard architecture contributing');
+  assert.ok(hits.length > 0);
+  assert.deepEqual(hits.filter((link) => FOR_CONTRIBUTORS.test(link)), []);
   for (const [question, answer] of Object.entries(ANSWERS))
     assert.equal((await search(question))[0], `${MANUAL}docs/${answer}`, question);
   await search('<img src=x onerror=alert(1)> (.*[ constructor');
@@ -94,6 +109,7 @@ async function fromForm() {
 await run(async () => {
   await page.goto(`${home}/console/manual`);
   await heading('Pantera manual');
+  await contents();
   const {count, broken} = await page.evaluate(brokenLinks, [MANUAL, order.pages]);
   assert.deepEqual(broken, []);
   assert.ok(count > 500, `only ${count} links`);
