@@ -149,7 +149,7 @@ const char *config_object_source(struct meta_reader *r, struct arena *a, const c
 
 json_t *config_objects_marked(struct meta_reader *r, struct arena *a)
 {
-    struct sql *q = sql_read(r, "SELECT kind, name FROM object_mark ORDER BY kind, name");
+    struct sql *q = sql_query(r, "SELECT kind, name FROM object_mark ORDER BY kind, name");
     struct txn reading = { .connection = &r->connection };
     json_t *marks = json_array();
 
@@ -176,10 +176,11 @@ enum err config_object_matches(const struct config_object *object, const char *i
 
 static void mark_write(struct txn *t, const struct config_object *object, const char *source, bool is_made)
 {
-    check(sql_do(t,
-                 "INSERT INTO object_mark (kind, name, created_ms, source, made) VALUES (?1, ?2, ?3, ?4, ?5) "
-                 "ON CONFLICT DO UPDATE SET created_ms = ?3, source = ?4, made = ?5",
-                 "ssisi", object->kind, object->name, object->created_ms, source, (int64_t)is_made) == OK);
+    check(
+        sql_run(t,
+                "INSERT INTO object_mark (kind, name, created_ms, source, made) VALUES (?1, ?2, ?3, ?4, ?5) "
+                "ON CONFLICT DO UPDATE SET created_ms = ?3, source = ?4, made = ?5",
+                object->kind, object->name, object->created_ms, source, is_made) == OK);
 }
 
 void marks_rename(struct txn *t, const char *name, const char *new_name)
@@ -187,11 +188,11 @@ void marks_rename(struct txn *t, const char *name, const char *new_name)
     if (!txn_has(t, "object_mark"))
         return;
     /* "0" is the character after the slash. */
-    check(sql_do(t,
-                 "UPDATE OR REPLACE object_mark SET name = ?2 || substr(name, length(?1) + 1) "
-                 "WHERE kind IN ('repository', 'repository-storage') AND name >= ?1 AND name < ?1 || '0' "
-                 "AND (name = ?1 OR name > ?1 || '/')",
-                 "ss", name, new_name) == OK);
+    check(sql_run(t,
+                  "UPDATE OR REPLACE object_mark SET name = ?2 || substr(name, length(?1) + 1) "
+                  "WHERE kind IN ('repository', 'repository-storage') AND name >= ?1 AND name < ?1 || '0' "
+                  "AND (name = ?1 OR name > ?1 || '/')",
+                  name, new_name) == OK);
 }
 
 enum err op_object_mark(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -209,8 +210,8 @@ enum err op_object_mark(struct txn *t, const json_t *args, json_t **ret_result, 
 
 enum err op_object_unmark(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    check(sql_do(t, "DELETE FROM object_mark WHERE kind = ? AND name = ?", "ss", arg_text(args, "kind"),
-                 arg_text(args, "name")) == OK);
+    check(sql_run(t, "DELETE FROM object_mark WHERE kind = ? AND name = ?", arg_text(args, "kind"),
+                  arg_text(args, "name")) == OK);
     return sql_changes(t) ? OK
                           : fail(why, ERR_NOT_FOUND, "this object is not managed by a configuration file");
 }
@@ -223,7 +224,7 @@ static void assumed_insert(struct txn *t, json_t *assumed)
     for (const struct object_kind *kind = object_kinds; kind->name; kind++)
         json_object_foreach (json_object_get(assumed, kind->name), name, type)
             if (kind->assume) /* CONFLICT means that it exists already */
-                (void)sql_do(t, kind->assume, "ss", name, json_string_value(type));
+                (void)sql_run(t, kind->assume, name, json_string_value(type));
 }
 
 /* Writes or removes the mark, and names the change. */

@@ -47,12 +47,12 @@ enum err op_periodic_report(struct txn *t, const json_t *args, json_t **ret_resu
         const char *name = arg_text(row, "name");
         if (!name)
             return fail(why, ERR_BAD_REQUEST, "periodic.report: each row must have a 'name'");
-        check(sql_do(t,
-                     "INSERT INTO periodic_work (name, " COLUMNS ") VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7) "
-                     "ON CONFLICT DO UPDATE SET (" COLUMNS ") = (?2, ?3, ?4, ?5, ?6, ?7)",
-                     "siiiiis", name, arg_int(row, "succeeded_ms", 0), arg_int(row, "failed_ms", 0),
-                     arg_int(row, "failures", 0), arg_int(row, "backoff_ms", 0),
-                     (int64_t)json_flag_at(row, "hangs"), json_get_text(row, "error")) == OK);
+        check(sql_run(t,
+                      "INSERT INTO periodic_work (name, " COLUMNS ") VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7) "
+                      "ON CONFLICT DO UPDATE SET (" COLUMNS ") = (?2, ?3, ?4, ?5, ?6, ?7)",
+                      name, arg_int(row, "succeeded_ms", 0), arg_int(row, "failed_ms", 0),
+                      arg_int(row, "failures", 0), arg_int(row, "backoff_ms", 0), json_flag_at(row, "hangs"),
+                      json_get_text(row, "error")) == OK);
     }
     return OK;
 }

@@ -148,57 +148,34 @@ struct sql *sql_txn(struct txn *t, const char *text)
     return find(t->connection, text);
 }
 
-static bool value_fits(char kind, const struct sql_value *v)
+static int value_bind(sqlite3_stmt *stmt, int position, const struct sql_value *v)
 {
-    switch (kind) {
-    case 'i': return v->type == SQL_INTEGER;
-    case 'd': return v->type == SQL_REAL;
-    case 's': return v->type == SQL_TEXT || (v->type == SQL_BYTES && !v->pointer);
-    case 'b': return (v->type == SQL_BYTES || v->type == SQL_TEXT) && v[1].type == SQL_INTEGER;
-    default: return kind == 'n';
-    }
-}
-
-static unsigned values_taken(char kind)
-{
-    if (kind == 'n')
-        return 0;
-    return kind == 'b' ? 2 : 1;
-}
-
-bool sql_values_fit(const char *kinds, const struct sql_value *values)
-{
-    for (; *kinds; values += values_taken(*kinds++))
-        if (!value_fits(*kinds, values))
-            return false;
-    return true;
-}
-
-static int value_bind(sqlite3_stmt *stmt, int position, char kind, const struct sql_value *v)
-{
-    if (kind == 'n')
-        return sqlite3_bind_null(stmt, position);
-    check(v->type != SQL_END);
     if (v->type == SQL_INTEGER)
         return sqlite3_bind_int64(stmt, position, v->integer);
     if (v->type == SQL_REAL)
         return sqlite3_bind_double(stmt, position, v->real);
-    if (kind == 'b') /* in both calls, SQLite binds a NULL pointer as null */
-        return sqlite3_bind_blob64(stmt, position, v->pointer, (uint64_t)v[1].integer, SQLITE_STATIC);
+    if (!v->pointer)
+        return sqlite3_bind_null(stmt, position);
+    if (v->type == SQL_BLOB)
+        return sqlite3_bind_blob64(stmt, position, v->pointer, v->size, SQLITE_STATIC);
+    check(v->type == SQL_TEXT); /* A blob needs sql_bytes, for its size. */
     return sqlite3_bind_text(stmt, position, v->pointer, -1, SQLITE_STATIC);
 }
 
-void sql_bind_values(struct sql *q, const char *kinds, const struct sql_value *values)
+struct sql *sql_bound(struct sql *q, const struct sql_value *values)
 {
+    int count = 0;
+
     if (!q->stmt)
-        return;
-#ifndef NDEBUG
-    if (!sql_values_fit(kinds, values) || (int)strlen(kinds) != sqlite3_bind_parameter_count(q->stmt))
-        log_fatal("storage", "the types \"%s\" do not match the values or the statement: %s", kinds, q->text);
-#endif
-    for (int position = 1; *kinds; position++, values += values_taken(*kinds++))
-        if (value_bind(q->stmt, position, *kinds, values) != SQLITE_OK)
+        return q;
+    for (; values[count].type != SQL_END; count++)
+        if (value_bind(q->stmt, count + 1, &values[count]) != SQLITE_OK)
             connection_die(q->db, q->text);
+#ifndef NDEBUG
+    if (count != sqlite3_bind_parameter_count(q->stmt))
+        log_fatal("storage", "%d values do not match the statement: %s", count, q->text);
+#endif
+    return q;
 }
 
 void sql_end(struct sql *q)
@@ -224,14 +201,14 @@ bool sql_row(struct sql *q)
     return false;
 }
 
-enum err sql_do_values(struct txn *t, const char *text, const char *kinds, const struct sql_value *values)
+enum err sql_run_values(struct txn *t, const char *text, const struct sql_value *values)
 {
     struct sql *q = sql_txn(t, text);
     if (!q->stmt) {
         sql_end(q);
         return ERR_NOT_IMPLEMENTED;
     }
-    sql_bind_values(q, kinds, values);
+    sql_bound(q, values);
     int status = sqlite3_step(q->stmt);
     enum err e = OK;
     if ((status & 0xff) == SQLITE_CONSTRAINT)
@@ -242,12 +219,12 @@ enum err sql_do_values(struct txn *t, const char *text, const char *kinds, const
     return e;
 }
 
-bool sql_repeat_values(struct txn *t, const char *text, const char *kinds, const struct sql_value *values)
+bool sql_run_repeatedly_values(struct txn *t, const char *text, const struct sql_value *values)
 {
     struct sql *q = sql_txn(t, text);
     bool is_spent = false;
 
-    sql_bind_values(q, kinds, values);
+    sql_bound(q, values);
     while (q->stmt && !is_spent) {
         check(!sql_row(q));
         sqlite3_reset(q->stmt);
@@ -392,4 +369,80 @@ bool txn_has(struct txn *t, const char *name)
 enum err schema_too_old(struct why *why)
 {
     return fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
+}
+
+/* --- calls with a string of kinds --- */
+
+enum { KINDS_MAX = 32 };
+
+static bool value_fits(char kind, const struct sql_value *v)
+{
+    switch (kind) {
+    case 'i': return v->type == SQL_INTEGER;
+    case 'd': return v->type == SQL_REAL;
+    case 's': return v->type == SQL_TEXT || (v->type == SQL_POINTER && !v->pointer);
+    case 'b': return (v->type == SQL_POINTER || v->type == SQL_TEXT) && v[1].type == SQL_INTEGER;
+    default: return kind == 'n';
+    }
+}
+
+static unsigned values_taken(char kind)
+{
+    if (kind == 'n')
+        return 0;
+    return kind == 'b' ? 2 : 1;
+}
+
+bool sql_values_fit(const char *kinds, const struct sql_value *values)
+{
+    for (; *kinds; values += values_taken(*kinds++))
+        if (!value_fits(*kinds, values))
+            return false;
+    return true;
+}
+
+/* Writes one value for each kind, and SQL_END. */
+static void kinds_translate(const char *text, const char *kinds, const struct sql_value *values,
+                            struct sql_value ret[KINDS_MAX + 1])
+{
+    size_t count = 0;
+
+#ifndef NDEBUG
+    if (!sql_values_fit(kinds, values))
+        log_fatal("storage", "the types \"%s\" do not match the values: %s", kinds, text);
+#endif
+    for (; *kinds; count++, values += values_taken(*kinds++)) {
+        check(count < KINDS_MAX && (*kinds == 'n' || values->type != SQL_END));
+        if (*kinds == 'n')
+            ret[count] = sql_value_text(NULL);
+        else if (*kinds == 'b')
+            ret[count] = sql_bytes(values->pointer, (size_t)values[1].integer);
+        else
+            ret[count] = values->type == SQL_POINTER ? sql_value_text(values->pointer) : *values;
+    }
+    ret[count].type = SQL_END;
+}
+
+void sql_bind_kinds(struct sql *q, const char *kinds, const struct sql_value *values)
+{
+    struct sql_value typed[KINDS_MAX + 1];
+
+    kinds_translate(q->text, kinds, values, typed);
+    sql_bound(q, typed);
+}
+
+enum err sql_do_kinds(struct txn *t, const char *text, const char *kinds, const struct sql_value *values)
+{
+    struct sql_value typed[KINDS_MAX + 1];
+
+    kinds_translate(text, kinds, values, typed);
+    return sql_run_values(t, text, typed);
+}
+
+bool sql_repeat_kinds(struct txn *t, const char *text, const char *kinds, const struct sql_value *values)
+{
+    struct sql_value typed[KINDS_MAX + 1];
+
+    kinds_translate(text, kinds, values, typed);
+    return sql_run_repeatedly_values(t, text, typed);
 }

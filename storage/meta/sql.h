@@ -8,9 +8,12 @@
  *     while (sql_row(q)) role = sql_str(q, 0, arena);
  *     sql_end(q);   // always, also after the last row
  *
- * Inside an operation, pass its txn instead of a reader; sql_do runs a statement without rows.
- * The text must be a literal, because its address is the key. sql_do returns ERR_CONFLICT for a
- * violated constraint; every other SQLite error ends the process. */
+ *     enum err e = sql_run(t, "UPDATE blob SET md5 = ? WHERE id = ?", sql_bytes(md5, sizeof md5), id);
+ *
+ * Inside an operation, pass its txn instead of a reader. The text must be a literal, because its address
+ * is the key. It is followed by one value for each parameter: an integer, a double, a text, NULL or
+ * sql_bytes(). Texts and bytes are borrowed until the statement ends.
+ * sql_run returns ERR_CONFLICT for a violated constraint; every other SQLite error ends the process. */
 #ifndef STORAGE_META_SQL_H
 #define STORAGE_META_SQL_H
 
@@ -23,36 +26,31 @@
 
 struct sql;
 
-/* `source` is a reader or a txn. The other arguments are integers, doubles and texts, one for each
- * parameter. */
+/* `source` is a reader or a txn. */
 #define sql_query(source, text, ...) sql_bound(SQL_PREPARE(source)(source, text), SQL_VALUES(__VA_ARGS__))
 #define sql_exists(source, ...) sql_has_row(sql_query(source, __VA_ARGS__))
 /* The first column of the first row. Without a row, 0 or NULL. */
 #define sql_number(source, ...) sql_first_number(sql_query(source, __VA_ARGS__))
 #define sql_text(source, arena, ...) sql_first_text(sql_query(source, __VA_ARGS__), arena)
+/* Runs a statement without rows. OK or CONFLICT; NOT_IMPLEMENTED if the schema is too old for it. */
+#define sql_run(t, text, ...) sql_run_values(t, text, SQL_VALUES(__VA_ARGS__))
+
+/* sql_query in two steps, for code that chooses a statement in one place and has its values in another. */
+struct sql *sql_read(struct meta_reader *r, const char *text);
+struct sql *sql_txn(struct txn *t, const char *text);
+#define sql_with(q, ...) sql_bound(q, SQL_VALUES(__VA_ARGS__)) /* returns q */
 
 #define SQL_PREPARE(source) _Generic((source), struct meta_reader * : sql_read, struct txn * : sql_txn)
 struct sql *sql_bound(struct sql *q, const struct sql_value *values);
+enum err sql_run_values(struct txn *t, const char *text, const struct sql_value *values);
 /* These three end the query. */
 bool sql_has_row(struct sql *q);
 int64_t sql_first_number(struct sql *q);
 const char *sql_first_text(struct sql *q, struct arena *a);
 
-/* The single steps, for a query that takes a blob or is bound later. */
-struct sql *sql_read(struct meta_reader *r, const char *text);
-struct sql *sql_txn(struct txn *t, const char *text);
-/* kinds: s text (NULL: null), i int64_t, d double, b blob (pointer, size_t), n null. Borrows the
- * values until sql_end. */
-#define sql_bind(q, kinds, ...) sql_bind_values(q, kinds, SQL_VALUES(__VA_ARGS__))
-void sql_bind_values(struct sql *q, const char *kinds, const struct sql_value *values);
-/* True if there is a value of the right type for each kind. A debug build demands that of every call. */
-bool sql_values_fit(const char *kinds, const struct sql_value *values);
 bool sql_row(struct sql *q);
 void sql_end(struct sql *q);
-/* Binds, runs and ends a statement without rows. OK or CONFLICT. */
-#define sql_do(t, text, kinds, ...) sql_do_values(t, text, kinds, SQL_VALUES(__VA_ARGS__))
-enum err sql_do_values(struct txn *t, const char *text, const char *kinds, const struct sql_value *values);
-int64_t sql_changes(struct txn *t); /* rows of the last sql_do */
+int64_t sql_changes(struct txn *t); /* rows of the last sql_run */
 int64_t sql_last_id(struct txn *t);
 
 int64_t sql_int(struct sql *q, int column);
@@ -80,12 +78,25 @@ enum err schema_too_old(struct why *why); /* UNAVAILABLE, because a retry helps 
 bool txn_spent(const struct txn *t);
 /* Repeats a statement that changes one item, until it finds none or the budget is spent. True: the budget
  * ended the work. A table that the schema lacks counts as empty. */
-#define sql_repeat(t, text, kinds, ...) sql_repeat_values(t, text, kinds, SQL_VALUES(__VA_ARGS__))
-bool sql_repeat_values(struct txn *t, const char *text, const char *kinds, const struct sql_value *values);
+#define sql_run_repeatedly(t, text, ...) sql_run_repeatedly_values(t, text, SQL_VALUES(__VA_ARGS__))
+bool sql_run_repeatedly_values(struct txn *t, const char *text, const struct sql_value *values);
 
 int64_t txn_now(const struct txn *t); /* the leader's wall clock, one value per batch */
 int64_t txn_settled(struct txn *t);   /* to delete old rows: pantera/meta/time.h */
 const struct seal_key *txn_seal_key(const struct txn *t);
 struct arena *txn_arena(struct txn *t); /* released after the operation */
+
+/* --- Only for the files in .config/lint-exempt; scripts/lint rejects these calls elsewhere. --- */
+
+/* A thin layer over sql_with, sql_run and sql_run_repeatedly. `kinds` has a letter for each parameter:
+ * s text (NULL: null), i integer, d double, b blob (two values: pointer, size), n null (no value). */
+#define sql_bind(q, kinds, ...) sql_bind_kinds(q, kinds, SQL_VALUES(__VA_ARGS__))
+#define sql_do(t, text, kinds, ...) sql_do_kinds(t, text, kinds, SQL_VALUES(__VA_ARGS__))
+#define sql_repeat(t, text, kinds, ...) sql_repeat_kinds(t, text, kinds, SQL_VALUES(__VA_ARGS__))
+void sql_bind_kinds(struct sql *q, const char *kinds, const struct sql_value *values);
+enum err sql_do_kinds(struct txn *t, const char *text, const char *kinds, const struct sql_value *values);
+bool sql_repeat_kinds(struct txn *t, const char *text, const char *kinds, const struct sql_value *values);
+/* True if there is a value of the right type for each kind. A debug build demands that of every call. */
+bool sql_values_fit(const char *kinds, const struct sql_value *values);
 
 #endif

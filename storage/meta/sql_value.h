@@ -1,20 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Gives the arguments of sql_query, sql_do and the like their types, which variable arguments would lose.
+/* Gives the arguments of sql_query, sql_run and the like their types, which variable arguments would lose.
  * The compiler refuses a value that SQL cannot take, such as a json_t *, and widens every integer. A debug
- * build also ends the process if the values do not fit the string of kinds. */
+ * build also ends the process if the number of values differs from the number of parameters. */
 #ifndef STORAGE_META_SQL_VALUE_H
 #define STORAGE_META_SQL_VALUE_H
 
+#include <stddef.h>
 #include <stdint.h>
 
 struct sql_value {
-    enum { SQL_END, SQL_INTEGER, SQL_REAL, SQL_TEXT, SQL_BYTES } type; /* NULL counts as bytes */
+    /* SQL_POINTER is NULL, or bytes without a size, which only the kind 'b' of sql.h accepts. */
+    enum { SQL_END, SQL_INTEGER, SQL_REAL, SQL_TEXT, SQL_BLOB, SQL_POINTER } type;
     union {
         int64_t integer;
         double real;
         const void *pointer;
     };
+    size_t size; /* of a blob */
 };
+
+/* A blob as an argument. If `bytes` is NULL, the parameter is null. */
+static inline struct sql_value sql_bytes(const void *bytes, size_t size)
+{
+    return (struct sql_value){ SQL_BLOB, .pointer = bytes, .size = size };
+}
 
 static inline struct sql_value sql_value_integer(int64_t integer)
 {
@@ -36,9 +45,14 @@ static inline struct sql_value sql_value_text(const char *text)
     return (struct sql_value){ SQL_TEXT, .pointer = text };
 }
 
-static inline struct sql_value sql_value_bytes(const void *bytes)
+static inline struct sql_value sql_value_pointer(const void *pointer)
 {
-    return (struct sql_value){ SQL_BYTES, .pointer = bytes };
+    return (struct sql_value){ SQL_POINTER, .pointer = pointer };
+}
+
+static inline struct sql_value sql_value_itself(struct sql_value value)
+{
+    return value;
 }
 
 /* clang-format off */
@@ -47,8 +61,9 @@ static inline struct sql_value sql_value_bytes(const void *bytes)
     unsigned: sql_value_unsigned, unsigned long: sql_value_unsigned, unsigned long long: sql_value_unsigned, \
     double: sql_value_real, \
     char *: sql_value_text, const char *: sql_value_text, \
-    unsigned char *: sql_value_bytes, const unsigned char *: sql_value_bytes, \
-    void *: sql_value_bytes, const void *: sql_value_bytes)(x)
+    unsigned char *: sql_value_pointer, const unsigned char *: sql_value_pointer, \
+    void *: sql_value_pointer, const void *: sql_value_pointer, \
+    struct sql_value: sql_value_itself)(x)
 
 /* An array of up to 20 values, followed by SQL_END. The preprocessor has no loop. Instead, each argument
  * pushes the list of numbers one place on, so that their count arrives in `count` and chooses a macro. */

@@ -25,7 +25,7 @@ struct upgrade_decision meta_upgrade_decision(struct meta_reader *r)
 
 enum err rewrite_oldest(struct meta_reader *r, struct arena *a, struct rewrite *ret)
 {
-    struct sql *q = sql_read(r, "SELECT name, subject, visited FROM rewrite ORDER BY id LIMIT 1");
+    struct sql *q = sql_query(r, "SELECT name, subject, visited FROM rewrite ORDER BY id LIMIT 1");
     bool found = sql_row(q);
 
     if (found)
@@ -68,7 +68,7 @@ enum err op_rewrite_step(struct txn *t, const json_t *args, json_t **ret_result,
 {
     struct arena *a = txn_arena(t);
     struct sql *q =
-        sql_txn(t, "SELECT id, subject, statement, condition, after FROM rewrite ORDER BY id LIMIT 1");
+        sql_query(t, "SELECT id, subject, statement, condition, after FROM rewrite ORDER BY id LIMIT 1");
 
     if (!sql_row(q)) {
         sql_end(q);
@@ -94,7 +94,6 @@ enum err op_rewrite_step(struct txn *t, const json_t *args, json_t **ret_result,
     } while (after && !txn_spent(t));
     *ret_result = json_pack("{s:b}", "more", after != NULL);
     if (!after)
-        return sql_do(t, "DELETE FROM rewrite WHERE id = ?", "i", id);
-    return sql_do(t, "UPDATE rewrite SET after = ?, visited = visited + ? WHERE id = ?", "sii", after,
-                  visited, id);
+        return sql_run(t, "DELETE FROM rewrite WHERE id = ?", id);
+    return sql_run(t, "UPDATE rewrite SET after = ?, visited = visited + ? WHERE id = ?", after, visited, id);
 }

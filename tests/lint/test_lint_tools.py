@@ -18,12 +18,14 @@ SPDX = "SPDX-License-Identifier: Apache-2.0"
 C = f"/* {SPDX} */\n/* An example. */\n"
 PYTHON = f"# {SPDX}\n"
 NULL_READ = C + "int first(void)\n{\n    int *none = 0;\n    return *none;\n}\n"
+KINDS = C + '#define CLEAR(t) sql_do(t, "DELETE FROM job WHERE id = ?", "i", 1)\n'
 UNTYPED = PYTHON + "def same(value):\n    return value\n"
 
 # The file, its text, and the line and rule of the finding.
 PLANTED = [
     ("src/base/planted.c", NULL_READ, 6, "clang-tidy clang-analyzer-core.NullDereference"),
     ("src/base/planted.h", C + "#define TWICE(x) x * 2\n", 3, "clang-tidy bugprone-macro-parentheses"),
+    ("storage/meta/planted.h", KINDS, 3, "banned"),
     ("tests/unit/base/test_planted.c", NULL_READ, 6, "clang-tidy clang-analyzer-core.NullDereference"),
     ("tests/planted.py", PYTHON + "import os\n", 2, "ruff F401"),
     ("tests/twice.py", PYTHON + "def test_a(): pass\ndef test_a(): pass\n", 3, "ruff F811"),
@@ -44,6 +46,7 @@ EXEMPT = {
     "src/base/old.h": C + "#define TWICE(x) x * 2\n",
     "scripts/old.py": UNTYPED + "import os\nCOUNT: int = 'one'\n",
     "scripts/old-script": f"#!/bin/sh\n# {SPDX}\nrm $1\n",
+    "storage/meta/old.h": KINDS,
     "console/old.js": "export const same = (value) => missing(value);\n",
 }
 # New files that use exempt ones, and files that need no types.

@@ -14,8 +14,7 @@ static enum err run_record(struct txn *t, int64_t value, json_t **ret_result)
     if (sql_exists(t, RUN_QUERY, value))
         violated("the write of value %lld is applied a second time", (long long)value);
     *ret_result = json_integer(++last_run);
-    return sql_do(t, "INSERT INTO counter (name, value) VALUES ('simulated.' || ?, ?)", "ii", value,
-                  last_run);
+    return sql_run(t, "INSERT INTO counter (name, value) VALUES ('simulated.' || ?, ?)", value, last_run);
 }
 
 enum err __real_op_setting_put(struct txn *t, const json_t *args, json_t **ret_result, struct why *why);

@@ -33,16 +33,16 @@ void caller_loads_store(struct txn *t, const json_t *callers)
         const json_t *row = json_array_get(callers, i);
         const char *name = json_string_value(json_array_get(row, 0));
         if (name)
-            check(sql_do(t,
-                         "INSERT INTO caller_minute (minute, caller, requests, rejected, bytes) "
-                         "VALUES (?1, ?2, ?3, ?4, ?5) ON CONFLICT DO UPDATE SET requests = requests + ?3, "
-                         "rejected = rejected + ?4, bytes = bytes + ?5",
-                         "isiii", minute, name, number_at(row, 1), number_at(row, 2),
-                         number_at(row, 3)) == OK);
+            check(sql_run(t,
+                          "INSERT INTO caller_minute (minute, caller, requests, rejected, bytes) "
+                          "VALUES (?1, ?2, ?3, ?4, ?5) ON CONFLICT DO UPDATE SET requests = requests + ?3, "
+                          "rejected = rejected + ?4, bytes = bytes + ?5",
+                          minute, name, number_at(row, 1), number_at(row, 2), number_at(row, 3)) == OK);
     }
     /* Minutes in the future come from a leader whose clock was wrong. */
-    sql_repeat(t,
-               "DELETE FROM caller_minute WHERE minute = (SELECT minute FROM caller_minute WHERE minute < ?1 "
-               "UNION ALL SELECT minute FROM caller_minute WHERE minute > ?2)",
-               "ii", minute - CALLER_LOAD_MINUTES, minute + 1);
+    sql_run_repeatedly(
+        t,
+        "DELETE FROM caller_minute WHERE minute = (SELECT minute FROM caller_minute WHERE minute < ?1 "
+        "UNION ALL SELECT minute FROM caller_minute WHERE minute > ?2)",
+        minute - CALLER_LOAD_MINUTES, minute + 1);
 }

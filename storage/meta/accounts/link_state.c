@@ -46,9 +46,9 @@ enum err op_provider_report(struct txn *t, const json_t *args, json_t **ret_resu
     const char *message = arg_text(args, "message");
 
     if (!message)
-        return sql_do(t, "DELETE FROM comparison_failure WHERE provider = " DIRECTORY_ID, "");
-    return sql_do(t,
-                  "INSERT INTO comparison_failure (provider, since_ms, message) SELECT id, ?1, ?2"
-                  " FROM " DIRECTORY_ID " WHERE true ON CONFLICT DO UPDATE SET message = ?2",
-                  "is", txn_now(t), message);
+        return sql_run(t, "DELETE FROM comparison_failure WHERE provider = " DIRECTORY_ID);
+    return sql_run(t,
+                   "INSERT INTO comparison_failure (provider, since_ms, message) SELECT id, ?1, ?2"
+                   " FROM " DIRECTORY_ID " WHERE true ON CONFLICT DO UPDATE SET message = ?2",
+                   txn_now(t), message);
 }

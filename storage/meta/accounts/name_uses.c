@@ -42,20 +42,16 @@ struct name_uses name_uses_find(struct meta_reader *r, struct arena *a, const ch
                                                 " WHERE instr(scope, 'artifacts:' || ?1 || ':')"
                                                 " AND (user, id) IN (SELECT user, id",
                                                 "WHERE kind = 'api' AND valid_until_ms > ?2)"));
-    sql_bind(q, "si", name, now_ms);
+    sql_with(q, name, now_ms);
     uses.tokens = rows_read(q, a, (const char *const[]){ "user", "id", "label", NULL });
     return uses;
 }
 
 bool name_was_given_up(struct meta_reader *r, const char *name, const char *except_project)
 {
-    struct sql *q = sql_query(r,
-                              "SELECT 1 FROM audit INDEXED BY audit_by_resource WHERE resource = ?"
-                              " AND action IN ('repo.move', 'repo.delete')"
-                              " AND (old_value ->> '$.project' = ?) IS NOT TRUE LIMIT 1",
-                              name, except_project);
-    bool is_found = sql_row(q);
-
-    sql_end(q);
-    return is_found;
+    return sql_exists(r,
+                      "SELECT 1 FROM audit INDEXED BY audit_by_resource WHERE resource = ?"
+                      " AND action IN ('repo.move', 'repo.delete')"
+                      " AND (old_value ->> '$.project' = ?) IS NOT TRUE LIMIT 1",
+                      name, except_project);
 }

@@ -38,13 +38,11 @@ static struct sql *ids_query(struct meta_reader *r, struct arena *a, const struc
     } else if (query->external_id) {
         q = sql_read(r, MATCHING("external_id = ?4"));
     } else {
-        q = sql_query(r, "SELECT id FROM scim_user WHERE provider = ? ORDER BY created_ms, id",
-                      query->provider);
-        return q;
+        return sql_query(r, "SELECT id FROM scim_user WHERE provider = ? ORDER BY created_ms, id",
+                         query->provider);
     }
-    sql_bind(q, "ssss", query->provider, query->id, query->user_name ? text_lower(a, query->user_name) : NULL,
-             query->external_id);
-    return q;
+    return sql_with(q, query->provider, query->id, query->user_name ? text_lower(a, query->user_name) : NULL,
+                    query->external_id);
 }
 
 static json_t *record_json(struct meta_reader *r, const char *id)
@@ -177,14 +175,13 @@ static const char *record_apply(struct txn *t, const struct record *record)
     json_t *accounts = scim_accounts_with_id(t, &person), *account;
     size_t i;
 
-    check(sql_do(
+    check(sql_run(
               t,
               "INSERT INTO scim_user (id, provider, name_key, external_id, user, active, attributes, "
               "created_ms, updated_ms) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?8) ON CONFLICT DO UPDATE "
               "SET name_key = ?3, external_id = ?4, user = ?5, active = ?6, attributes = ?7, updated_ms = ?8",
-              "sssssisi", record->id, record->provider, person.name_key, person.external_id, user,
-              (int64_t)record->is_active, json_text(txn_arena(t), json_incref(record->attributes)),
-              txn_now(t)) == OK);
+              record->id, record->provider, person.name_key, person.external_id, user, record->is_active,
+              json_text(txn_arena(t), json_incref(record->attributes)), txn_now(t)) == OK);
     if (user && !json_has_text(accounts, user))
         json_array_append_new(accounts, json_string(user));
     json_array_foreach (accounts, i, account)
@@ -247,7 +244,7 @@ enum err op_scim_delete(struct txn *t, const json_t *args, json_t **ret_result, 
     const char *last_admin = record_apply(t, &record);
     if (!last_admin) {
         scim_record_deleted(t, record.user, person_of(t, &record).external_id);
-        return sql_do(t, "DELETE FROM scim_user WHERE id = ?", "s", record.id);
+        return sql_run(t, "DELETE FROM scim_user WHERE id = ?", record.id);
     }
     *ret_result = json_object();
     last_admin_report(*ret_result, last_admin);

@@ -36,11 +36,11 @@ json_t *scim_accounts_with_id(struct txn *t, const struct scim_person *person)
 /* Gives the account to all records with its ID, and takes it away from those that have only its name. */
 static void account_claim(struct txn *t, const char *provider, const char *user, const char *external_id)
 {
-    check(sql_do(t,
-                 "UPDATE scim_user SET user = NULL WHERE user = ? AND provider = ? AND external_id IS NOT ?",
-                 "sss", user, provider, external_id) == OK);
-    check(sql_do(t, "UPDATE scim_user SET user = ? WHERE provider = ? AND external_id = ?", "sss", user,
-                 provider, external_id) == OK);
+    check(sql_run(t,
+                  "UPDATE scim_user SET user = NULL WHERE user = ? AND provider = ? AND external_id IS NOT ?",
+                  user, provider, external_id) == OK);
+    check(sql_run(t, "UPDATE scim_user SET user = ? WHERE provider = ? AND external_id = ?", user, provider,
+                  external_id) == OK);
 }
 
 static bool remembers_deleted_records(struct txn *t)
@@ -51,8 +51,7 @@ static bool remembers_deleted_records(struct txn *t)
 void scim_record_deleted(struct txn *t, const char *user, const char *external_id)
 {
     if (remembers_deleted_records(t))
-        check(sql_do(t, "UPDATE scim_disabled SET external_id = ? WHERE user = ?", "ss", external_id, user) ==
-              OK);
+        check(sql_run(t, "UPDATE scim_disabled SET external_id = ? WHERE user = ?", external_id, user) == OK);
 }
 
 static bool is_returning(struct txn *t, const struct scim_person *person)
@@ -107,8 +106,8 @@ static void namesake_match(struct txn *t, const char *provider, const char *user
     sql_end(q);
     if (!found || !name_may_match(t, &person))
         return;
-    check(sql_do(t, "UPDATE scim_user SET user = ?2 WHERE provider = ?1 AND name_key = ?2", "ss", provider,
-                 user) == OK);
+    check(sql_run(t, "UPDATE scim_user SET user = ?2 WHERE provider = ?1 AND name_key = ?2", provider,
+                  user) == OK);
     if (person.external_id)
         account_claim(t, provider, user, person.external_id);
 }
@@ -133,8 +132,8 @@ void scim_relinked(struct txn *t, const char *user, const char *provider, const 
     if (!txn_has(t, "scim_user") ||
         !sql_exists(t, "SELECT 1 FROM scim_user WHERE provider = ? AND external_id = ?", provider, subject))
         return;
-    check(sql_do(t, "UPDATE last_sign_in SET external_id = ? WHERE user = ? AND provider = ?", "sss", subject,
-                 user, provider) == OK);
+    check(sql_run(t, "UPDATE last_sign_in SET external_id = ? WHERE user = ? AND provider = ?", subject, user,
+                  provider) == OK);
     account_claim(t, provider, user, subject);
 }
 

@@ -191,9 +191,9 @@ static bool account_is_last_admin(struct txn *t, const char *user)
 {
     if (!admin_remains(t))
         return false;
-    check(sql_do(t, "UPDATE user SET enabled = 0 WHERE name = ?", "s", user) == OK);
+    check(sql_run(t, "UPDATE user SET enabled = 0 WHERE name = ?", user) == OK);
     bool is_last = !admin_remains(t);
-    check(sql_do(t, "UPDATE user SET enabled = 1 WHERE name = ?", "s", user) == OK);
+    check(sql_run(t, "UPDATE user SET enabled = 1 WHERE name = ?", user) == OK);
     return is_last;
 }
 
@@ -220,9 +220,9 @@ bool scim_account_settle(struct txn *t, const char *user)
     if (account_is_last_admin(t, user))
         return false;
     account_switch(t, user, false);
-    check(sql_do(t,
-                 "INSERT INTO scim_disabled (user, epoch_ms) SELECT name, epoch_ms FROM user WHERE name = ?",
-                 "s", user) == OK);
+    check(sql_run(t,
+                  "INSERT INTO scim_disabled (user, epoch_ms) SELECT name, epoch_ms FROM user WHERE name = ?",
+                  user) == OK);
     return true;
 }
 
@@ -230,7 +230,7 @@ void scim_deactivation_forget(struct txn *t, const char *user)
 {
     if (!txn_has(t, "scim_disabled"))
         return;
-    check(sql_do(t, "DELETE FROM scim_disabled WHERE user = ?", "s", user) == OK);
+    check(sql_run(t, "DELETE FROM scim_disabled WHERE user = ?", user) == OK);
     t->has_unlisted_change |= sql_changes(t) > 0;
 }
 

@@ -69,10 +69,10 @@ void sign_in_record(struct txn *t, const char *user, const char *provider, const
 {
     if (!txn_has(t, "last_sign_in"))
         return;
-    check(sql_do(t,
-                 "INSERT INTO last_sign_in (user, provider, time_ms, external_id) VALUES (?1, ?2, ?3, ?4) "
-                 "ON CONFLICT DO UPDATE SET time_ms = ?3, external_id = ?4",
-                 "ssis", user, provider, txn_now(t), external_id) == OK);
+    check(sql_run(t,
+                  "INSERT INTO last_sign_in (user, provider, time_ms, external_id) VALUES (?1, ?2, ?3, ?4) "
+                  "ON CONFLICT DO UPDATE SET time_ms = ?3, external_id = ?4",
+                  user, provider, txn_now(t), external_id) == OK);
     scim_signed_in(t, user, provider, external_id);
 }
 
@@ -80,7 +80,7 @@ void sign_ins_forget(struct txn *t, const char *user)
 {
     if (!txn_has(t, "last_sign_in"))
         return;
-    check(sql_do(t, "DELETE FROM last_sign_in WHERE user = ?", "s", user) == OK);
-    check(sql_do(t, "UPDATE scim_user SET user = NULL WHERE user = ?", "s", user) == OK);
+    check(sql_run(t, "DELETE FROM last_sign_in WHERE user = ?", user) == OK);
+    check(sql_run(t, "UPDATE scim_user SET user = NULL WHERE user = ?", user) == OK);
     scim_deactivation_forget(t, user);
 }

@@ -29,42 +29,42 @@ static bool changes_each_row(struct txn *t)
 void tokens_end(struct txn *t, const char *user, const char *family)
 {
     if (changes_each_row(t)) {
-        check(sql_do(t,
-                     "UPDATE token SET revoked_ms = ?1 WHERE user = ?2 AND ?3 IN ('', family) "
-                     "AND revoked_ms IS NULL AND ifnull(expires_ms > ?1, true)",
-                     "iss", txn_now(t), user, family) == OK);
+        check(sql_run(t,
+                      "UPDATE token SET revoked_ms = ?1 WHERE user = ?2 AND ?3 IN ('', family) "
+                      "AND revoked_ms IS NULL AND ifnull(expires_ms > ?1, true)",
+                      txn_now(t), user, family) == OK);
         return;
     }
     /* Tokens of a trust rule always expire, so only a user's revocation is pending for the sweep. */
-    check(sql_do(t,
-                 "INSERT INTO token_end (user, family, generation, ended_ms, deleted_below, is_pending) "
-                 "VALUES (?1, ?2, ?3, ?4, 0, ?2 = '') "
-                 "ON CONFLICT DO UPDATE SET generation = ?3, ended_ms = ?4, is_pending = ?2 = ''",
-                 "ssii", user, family, counter_next(t, "token_end"), txn_now(t)) == OK);
+    check(sql_run(t,
+                  "INSERT INTO token_end (user, family, generation, ended_ms, deleted_below, is_pending) "
+                  "VALUES (?1, ?2, ?3, ?4, 0, ?2 = '') "
+                  "ON CONFLICT DO UPDATE SET generation = ?3, ended_ms = ?4, is_pending = ?2 = ''",
+                  user, family, counter_next(t, "token_end"), txn_now(t)) == OK);
 }
 
 void tokens_forget(struct txn *t, const char *user)
 {
     if (changes_each_row(t)) {
         /* No list shows the expired tokens of jobs, so they can wait for the sweep. */
-        check(sql_do(t,
-                     "DELETE FROM token WHERE user = ? AND (family GLOB 'trust/*' AND expires_ms <= ?) IS "
-                     "NOT true",
-                     "si", user, txn_now(t)) == OK);
+        check(sql_run(t,
+                      "DELETE FROM token WHERE user = ? AND (family GLOB 'trust/*' AND expires_ms <= ?) IS "
+                      "NOT true",
+                      user, txn_now(t)) == OK);
         return;
     }
     tokens_end(t, user, "");
-    check(sql_do(t, "UPDATE token_end SET deleted_below = generation WHERE user = ? AND family = ''", "s",
-                 user) == OK);
+    check(sql_run(t, "UPDATE token_end SET deleted_below = generation WHERE user = ? AND family = ''",
+                  user) == OK);
 }
 
 void token_set_generation(struct txn *t, const char *user, const char *id)
 {
     if (txn_has(t, "token_end"))
-        check(sql_do(t,
-                     "UPDATE token SET generation = ifnull((SELECT value FROM counter WHERE name = "
-                     "'token_end'), 0) WHERE user = ? AND id = ?",
-                     "ss", user, id) == OK);
+        check(sql_run(t,
+                      "UPDATE token SET generation = ifnull((SELECT value FROM counter WHERE name = "
+                      "'token_end'), 0) WHERE user = ? AND id = ?",
+                      user, id) == OK);
 }
 
 int64_t tokens_count_valid(struct txn *t, const char *user, const char *kind)
@@ -72,8 +72,5 @@ int64_t tokens_count_valid(struct txn *t, const char *user, const char *kind)
     struct sql *q = token_query_txn(
         t, ON_UNREVOKED_TOKENS("SELECT count(*)", "WHERE kind = ? AND user = ? AND valid_until_ms > ?"));
 
-    sql_bind(q, "ssi", kind, user, txn_now(t));
-    int64_t count = sql_row(q) ? sql_int(q, 0) : 0;
-    sql_end(q);
-    return count;
+    return sql_first_number(sql_with(q, kind, user, txn_now(t)));
 }

@@ -12,40 +12,33 @@
  * not delete valid tokens. */
 #define KEEP_EXPIRED_MS (14LL * 24 * 3600 * 1000)
 
-static bool has_row(struct sql *q, const char *kinds, int64_t value)
-{
-    sql_bind(q, kinds, value);
-    bool found = sql_row(q);
-    sql_end(q);
-    return found;
-}
-
 bool token_sweep_due(struct meta_reader *r, int64_t settled_ms)
 {
-    if (has_row(sql_read(r, "SELECT 1 FROM token WHERE expires_ms < ?"), "i", settled_ms - KEEP_EXPIRED_MS) ||
-        has_row(sql_read(r, "SELECT 1 FROM user WHERE erase_ms < ?"), "i", settled_ms))
+    if (sql_exists(r, "SELECT 1 FROM token WHERE expires_ms < ?", settled_ms - KEEP_EXPIRED_MS) ||
+        sql_exists(r, "SELECT 1 FROM user WHERE erase_ms < ?", settled_ms))
         return true;
     return reader_has(r, "token_end") &&
-           has_row(sql_read(r, "SELECT 1 FROM token_end WHERE is_pending UNION ALL "
-                               "SELECT 1 FROM local_revoked_permanent_token WHERE revoked_ms < ?"),
-                   "i", settled_ms - KEEP_REVOKED_MS);
+           sql_exists(r,
+                      "SELECT 1 FROM token_end WHERE is_pending UNION ALL "
+                      "SELECT 1 FROM local_revoked_permanent_token WHERE revoked_ms < ?",
+                      settled_ms - KEEP_REVOKED_MS);
 }
 
 static bool delete_expired(struct txn *t, int64_t settled_ms)
 {
-    check(sql_do(t,
-                 "DELETE FROM token WHERE (user, id) = "
-                 "(SELECT user, id FROM token WHERE expires_ms < ? LIMIT 1)",
-                 "i", settled_ms - KEEP_EXPIRED_MS) == OK);
+    check(sql_run(t,
+                  "DELETE FROM token WHERE (user, id) = "
+                  "(SELECT user, id FROM token WHERE expires_ms < ? LIMIT 1)",
+                  settled_ms - KEEP_EXPIRED_MS) == OK);
     return sql_changes(t) > 0;
 }
 
 static bool delete_revoked(struct txn *t, int64_t settled_ms)
 {
-    check(sql_do(t,
-                 "DELETE FROM token WHERE (user, id) = "
-                 "(SELECT user, id FROM local_revoked_permanent_token WHERE revoked_ms < ? LIMIT 1)",
-                 "i", settled_ms - KEEP_REVOKED_MS) == OK);
+    check(sql_run(t,
+                  "DELETE FROM token WHERE (user, id) = "
+                  "(SELECT user, id FROM local_revoked_permanent_token WHERE revoked_ms < ? LIMIT 1)",
+                  settled_ms - KEEP_REVOKED_MS) == OK);
     return sql_changes(t) > 0;
 }
 
@@ -56,28 +49,28 @@ static bool delete_of_deleted_user(struct txn *t, const char *user, int64_t dele
 {
     if (deleted_below == 0)
         return false;
-    check(sql_do(t,
-                 "DELETE FROM token WHERE user = ?1 AND id = "
-                 "(SELECT id FROM token WHERE user = ?1 AND ifnull(generation, 0) < ?2 LIMIT 1)",
-                 "si", user, deleted_below) == OK);
+    check(sql_run(t,
+                  "DELETE FROM token WHERE user = ?1 AND id = "
+                  "(SELECT id FROM token WHERE user = ?1 AND ifnull(generation, 0) < ?2 LIMIT 1)",
+                  user, deleted_below) == OK);
     return sql_changes(t) > 0;
 }
 
 /* The other ended tokens go when they have expired. */
 static bool revoke_permanent(struct txn *t, const char *user)
 {
-    check(sql_do(t,
-                 "UPDATE token SET revoked_ms = e.ended_ms FROM token_end e "
-                 "WHERE e.user = ?1 AND e.family = '' AND token.user = ?1 AND token.id = "
-                 "(SELECT id FROM local_unrevoked_token i WHERE kind IN ('api', 'refresh') AND i.user = ?1 "
-                 "AND valid_until_ms = 1 << 62 AND i.generation < e.generation LIMIT 1)",
-                 "s", user) == OK);
+    check(sql_run(t,
+                  "UPDATE token SET revoked_ms = e.ended_ms FROM token_end e "
+                  "WHERE e.user = ?1 AND e.family = '' AND token.user = ?1 AND token.id = "
+                  "(SELECT id FROM local_unrevoked_token i WHERE kind IN ('api', 'refresh') AND i.user = ?1 "
+                  "AND valid_until_ms = 1 << 62 AND i.generation < e.generation LIMIT 1)",
+                  user) == OK);
     return sql_changes(t) > 0;
 }
 
 static bool finish_end(struct txn *t)
 {
-    struct sql *q = sql_txn(t, "SELECT user, deleted_below FROM token_end WHERE is_pending LIMIT 1");
+    struct sql *q = sql_query(t, "SELECT user, deleted_below FROM token_end WHERE is_pending LIMIT 1");
     bool found = sql_row(q);
     const char *user = found ? sql_str(q, 0, txn_arena(t)) : NULL;
     int64_t deleted_below = found ? sql_int(q, 1) : 0;
@@ -87,11 +80,10 @@ static bool finish_end(struct txn *t)
         return false;
     if (delete_of_deleted_user(t, user, deleted_below) || revoke_permanent(t, user))
         return true;
-    check(sql_do(t, "DELETE FROM token_end WHERE user = ? AND generation <= ?", "si", user, deleted_below) ==
-          OK);
-    check(sql_do(t,
-                 "UPDATE token_end SET deleted_below = 0, is_pending = false WHERE user = ? AND family = ''",
-                 "s", user) == OK);
+    check(sql_run(t, "DELETE FROM token_end WHERE user = ? AND generation <= ?", user, deleted_below) == OK);
+    check(sql_run(t,
+                  "UPDATE token_end SET deleted_below = 0, is_pending = false WHERE user = ? AND family = ''",
+                  user) == OK);
     return true;
 }
 

@@ -85,20 +85,9 @@ static void rule_tokens_end(struct txn *t, const char *rule)
         tokens_end(t, account, family_of(t, rule));
 }
 
-static int64_t number_of(struct sql *q)
-{
-    int64_t number = sql_row(q) ? sql_int(q, 0) : 0;
-
-    sql_end(q);
-    return number;
-}
-
 bool is_service_account(struct txn *t, const char *name)
 {
-    struct sql *q =
-        sql_query(t, "SELECT 1 FROM user WHERE name = ? AND provider = '" PROVIDER_SERVICE "'", name);
-
-    return number_of(q);
+    return sql_exists(t, "SELECT 1 FROM user WHERE name = ? AND provider = '" PROVIDER_SERVICE "'", name);
 }
 
 /* A tool that saves the same rule again must not end the tokens of running jobs. */
@@ -115,19 +104,19 @@ enum err op_trust_put(struct txn *t, const json_t *args, json_t **ret_result, st
     const char *text = json_text(txn_arena(t), json_incref(config));
     struct sql *q = sql_query(t, "SELECT 1 + (account = ? AND config = ?) FROM trust_rule WHERE name = ?",
                               account, text, name);
-    enum { NEW, CHANGED, SAME } state = number_of(q);
-    if (state == NEW && number_of(sql_txn(t, "SELECT count(*) FROM trust_rule")) >= RULES_MAX)
+    enum { NEW, CHANGED, SAME } state = sql_first_number(q);
+    if (state == NEW && sql_number(t, "SELECT count(*) FROM trust_rule") >= RULES_MAX)
         return fail(why, ERR_BAD_REQUEST, "the limit of %d trust rules has been reached; delete one first",
                     RULES_MAX);
     *ret_result = json_pack("{s:b}", "created", state == NEW);
     if (state == SAME)
         return OK;
     rule_tokens_end(t, name);
-    return sql_do(
+    return sql_run(
         t,
         "INSERT INTO trust_rule (name, version, account, config, created_ms) VALUES (?1, ?2, ?3, ?4, ?5) "
         "ON CONFLICT DO UPDATE SET version = ?2, account = ?3, config = ?4",
-        "sissi", name, counter_next(t, "trust_rule"), account, text, txn_now(t));
+        name, counter_next(t, "trust_rule"), account, text, txn_now(t));
 }
 
 enum err op_trust_delete(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -135,14 +124,14 @@ enum err op_trust_delete(struct txn *t, const json_t *args, json_t **ret_result,
     const char *name = json_get_text(args, "name");
 
     rule_tokens_end(t, name);
-    check(!sql_do(t, "DELETE FROM trust_rule WHERE name = ?", "s", name));
+    check(!sql_run(t, "DELETE FROM trust_rule WHERE name = ?", name));
     return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "Trust rule '%.100s' not found", name);
 }
 
 void trust_rules_forget(struct txn *t, const char *account)
 {
     if (txn_has(t, "trust_rule"))
-        check(!sql_do(t, "DELETE FROM trust_rule WHERE account = ?", "s", account));
+        check(!sql_run(t, "DELETE FROM trust_rule WHERE account = ?", account));
 }
 
 /* --- tokens --- */
@@ -171,19 +160,19 @@ enum err op_trust_exchange(struct txn *t, const json_t *args, json_t **ret_resul
                              "WHERE r.name = ?1 AND r.version = ?2 AND u.name = ?3 AND u.enabled "
                              "AND u.epoch_ms = ?4 AND NOT EXISTS (SELECT 1",
                              "WHERE user = ?3 AND id = ?5 AND revoked_ms IS NOT NULL)"));
-    sql_bind(q, "sisis", rule, arg_int(args, "version", 0), user, arg_int(args, "epoch_ms", -1), id);
-    if (!number_of(q))
+    sql_with(q, rule, arg_int(args, "version", 0), user, arg_int(args, "epoch_ms", -1), id);
+    if (!sql_has_row(q))
         return fail(why, ERR_UNAUTHORIZED,
                     "the token was revoked, or its trust rule or service account has changed");
     if (tokens_count_valid(t, user, family) >= JOB_TOKENS_MAX)
         return fail(why, ERR_TOO_MANY, "this trust rule has reached the limit of %d active job tokens",
                     JOB_TOKENS_MAX);
-    enum err e = sql_do(
+    enum err e = sql_run(
         t,
         "INSERT OR IGNORE INTO token (user, id, type, label, family, created_ms, expires_ms, scope, origin) "
         "VALUES (?, ?, 'api', ?, ?, ?, ?, ?, ?)",
-        "ssssiiss", user, id, rule, family, txn_now(t), arg_int(args, "expires_ms", 1),
-        json_get_text(args, "scope"), json_text(txn_arena(t), json_incref(json_object_get(args, "origin"))));
+        user, id, rule, family, txn_now(t), arg_int(args, "expires_ms", 1), json_get_text(args, "scope"),
+        json_text(txn_arena(t), json_incref(json_object_get(args, "origin"))));
     if (e == OK && sql_changes(t))
         token_set_generation(t, user, id);
     return e;
@@ -192,10 +181,10 @@ enum err op_trust_exchange(struct txn *t, const json_t *args, json_t **ret_resul
 enum err op_trust_end(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     enum err e =
-        sql_do(t,
-               "UPDATE token SET revoked_ms = ifnull(revoked_ms, ?) WHERE user = ? AND id = ? AND origin "
-               "IS NOT NULL",
-               "iss", txn_now(t), json_get_text(args, "user"), json_get_text(args, "id"));
+        sql_run(t,
+                "UPDATE token SET revoked_ms = ifnull(revoked_ms, ?) WHERE user = ? AND id = ? AND origin "
+                "IS NOT NULL",
+                txn_now(t), json_get_text(args, "user"), json_get_text(args, "id"));
     return e || sql_changes(t) ? e
                                : fail(why, ERR_FORBIDDEN, "this endpoint can only revoke a CI job's token");
 }

@@ -58,24 +58,24 @@ static void malware_aliases_note(struct import *im, const char *id)
 static void aliases_touch(struct txn *t, const char *id, int64_t revision)
 {
     if (record_has_aliases(t, id))
-        check(sql_do(t,
-                     WITH_ALIAS_SET
-                     "UPDATE advisory_package INDEXED BY advisory_package_by_id SET touched = ?2 "
-                     "WHERE id IN alias_set AND id <> ?1",
-                     "si", id, revision) == OK);
+        check(sql_run(t,
+                      WITH_ALIAS_SET
+                      "UPDATE advisory_package INDEXED BY advisory_package_by_id SET touched = ?2 "
+                      "WHERE id IN alias_set AND id <> ?1",
+                      id, revision) == OK);
 }
 
 static void stored_copy_delete(struct txn *t, const char *id, int64_t revision)
 {
     coverage_remove(t, revision);
     relations_remove(t, revision);
-    check(sql_do(t,
-                 "UPDATE advisory_source SET records = records - 1 WHERE name = "
-                 "(SELECT source FROM advisory WHERE revision = ? AND NOT withdrawn)",
-                 "i", revision) == OK);
-    check(sql_do(t, "DELETE FROM advisory_package WHERE id = ?", "s", id) == OK);
-    check(sql_do(t, "DELETE FROM advisory_alias WHERE revision = ?", "i", revision) == OK);
-    check(sql_do(t, "DELETE FROM advisory WHERE revision = ?", "i", revision) == OK);
+    check(sql_run(t,
+                  "UPDATE advisory_source SET records = records - 1 WHERE name = "
+                  "(SELECT source FROM advisory WHERE revision = ? AND NOT withdrawn)",
+                  revision) == OK);
+    check(sql_run(t, "DELETE FROM advisory_package WHERE id = ?", id) == OK);
+    check(sql_run(t, "DELETE FROM advisory_alias WHERE revision = ?", revision) == OK);
+    check(sql_run(t, "DELETE FROM advisory WHERE revision = ?", revision) == OK);
 }
 
 static int64_t severity_of(const json_t *rated)
@@ -109,39 +109,38 @@ static void record_insert(struct import *im, const json_t *record, int64_t revis
     struct block_subject s;
     size_t i;
 
-    check(sql_do(im->txn,
-                 "INSERT INTO advisory (id, summary, link, source, record, vector, score, severity, "
-                 "revision, modified_ms, "
-                 "published_ms, withdrawn, malware, informational) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, "
-                 "?, ?, ?)",
-                 "ssssssiiiiiiii", id, json_get_text(advisory, "summary"), json_get_text(advisory, "link"),
-                 im->source, json_get_text(advisory, "record"), json_get_text(advisory, "vector"),
-                 arg_int(advisory, "score", -1), severity_of(advisory), revision,
-                 arg_int(record, "modified_ms", 0), arg_int(advisory, "published_ms", 0),
-                 (int64_t)json_flag_at(advisory, "withdrawn"), (int64_t)json_flag_at(advisory, "malware"),
-                 (int64_t)json_flag_at(advisory, "informational")) == OK);
+    check(sql_run(im->txn,
+                  "INSERT INTO advisory (id, summary, link, source, record, vector, score, severity, "
+                  "revision, modified_ms, "
+                  "published_ms, withdrawn, malware, informational) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, "
+                  "?, ?, ?)",
+                  id, json_get_text(advisory, "summary"), json_get_text(advisory, "link"), im->source,
+                  json_get_text(advisory, "record"), json_get_text(advisory, "vector"),
+                  arg_int(advisory, "score", -1), severity_of(advisory), revision,
+                  arg_int(record, "modified_ms", 0), arg_int(advisory, "published_ms", 0),
+                  json_flag_at(advisory, "withdrawn"), json_flag_at(advisory, "malware"),
+                  json_flag_at(advisory, "informational")) == OK);
     json_array_foreach (json_object_get(advisory, "aliases"), i, item)
         if (json_is_string(item))
-            check(sql_do(im->txn,
-                         "INSERT INTO advisory_alias (revision, part, id, alias) VALUES (?, ?, ?, ?)", "iiss",
-                         revision, (int64_t)i, id, json_string_value(item)) == OK);
+            check(sql_run(im->txn,
+                          "INSERT INTO advisory_alias (revision, part, id, alias) VALUES (?, ?, ?, ?)",
+                          revision, i, id, json_string_value(item)) == OK);
     json_array_foreach (packages, i, item)
         if (feed_subject_read(im->txn, item, &s) == OK)
-            check(
-                sql_do(im->txn,
-                       "INSERT INTO advisory_package (family, key, id, package, versions, registry, fixes, "
-                       "vector, score, severity, revision, part) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                       "ssssssssiiii", s.kind, s.key, id, s.package, s.versions,
-                       json_get_text(item, "registry"), json_get_text(item, "fixes"),
-                       json_get_text(item, "vector"), arg_int(item, "score", -1), severity_of(item), revision,
-                       (int64_t)i) == OK);
+            check(sql_run(
+                      im->txn,
+                      "INSERT INTO advisory_package (family, key, id, package, versions, registry, fixes, "
+                      "vector, score, severity, revision, part) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                      s.kind, s.key, id, s.package, s.versions, json_get_text(item, "registry"),
+                      json_get_text(item, "fixes"), json_get_text(item, "vector"), arg_int(item, "score", -1),
+                      severity_of(item), revision, i) == OK);
     if (txn_has(im->txn, "advisory_spelling"))
-        check(sql_do(im->txn,
-                     "INSERT OR IGNORE INTO advisory_spelling SELECT family, lower(key), key "
-                     "FROM advisory_package WHERE id = ?1 AND key <> lower(key) "
-                     "UNION ALL SELECT family, lower(substr(key, instr(package, ':'))), key "
-                     "FROM advisory_package WHERE id = ?1 AND instr(package, ':')",
-                     "s", id) == OK);
+        check(sql_run(im->txn,
+                      "INSERT OR IGNORE INTO advisory_spelling SELECT family, lower(key), key "
+                      "FROM advisory_package WHERE id = ?1 AND key <> lower(key) "
+                      "UNION ALL SELECT family, lower(substr(key, instr(package, ':'))), key "
+                      "FROM advisory_package WHERE id = ?1 AND instr(package, ':')",
+                      id) == OK);
 }
 
 /* A damaged copy never replaces a good one. A record without packages is useful only to rate its aliases,
@@ -207,12 +206,12 @@ static bool record_store(struct import *im, const json_t *record)
 /* The leader notes the update of a source that it follows only after the last batch (advisory.report). */
 static void source_update(const struct import *im)
 {
-    check(sql_do(im->txn,
-                 "INSERT INTO advisory_source (name, records, newest_ms, updated_ms) VALUES (?1, ?2, ?3, ?4) "
-                 "ON CONFLICT DO UPDATE SET records = records + ?2, newest_ms = max(newest_ms, ?3), "
-                 "updated_ms = max(updated_ms, ?4)",
-                 "siii", im->source, (int64_t)im->stored, im->newest_ms,
-                 im->is_followed ? (int64_t)0 : txn_now(im->txn)) == OK);
+    check(sql_run(
+              im->txn,
+              "INSERT INTO advisory_source (name, records, newest_ms, updated_ms) VALUES (?1, ?2, ?3, ?4) "
+              "ON CONFLICT DO UPDATE SET records = records + ?2, newest_ms = max(newest_ms, ?3), "
+              "updated_ms = max(updated_ms, ?4)",
+              im->source, im->stored, im->newest_ms, im->is_followed ? (int64_t)0 : txn_now(im->txn)) == OK);
 }
 
 /* An older node sends only blocks, and an older schema has room only for them. */
@@ -225,8 +224,7 @@ static enum err records_import(struct import *im, const json_t *args, struct why
 
     im->malware_aliases = json_in(txn_arena(im->txn), json_object());
     if (has_tables && json_array_size(json_object_get(args, "records")) > 0)
-        check(sql_do(im->txn, "INSERT OR IGNORE INTO advisory_source (name) VALUES (?)", "s", im->source) ==
-              OK);
+        check(sql_run(im->txn, "INSERT OR IGNORE INTO advisory_source (name) VALUES (?)", im->source) == OK);
     json_array_foreach (json_object_get(args, "records"), i, record) {
         const json_t *blocks = json_object_get(record, "blocks");
         if (!arg_text(record, "id"))
@@ -279,12 +277,12 @@ enum err op_advisory_report(struct txn *t, const json_t *args, json_t **ret_resu
 {
     if (!arg_text(args, "source"))
         return fail(why, ERR_BAD_REQUEST, "advisory.report needs a source");
-    check(sql_do(t, "INSERT OR IGNORE INTO advisory_source (name) VALUES (?)", "s",
-                 arg_text(args, "source")) == OK);
-    check(sql_do(t,
-                 "UPDATE advisory_source SET tried_ms = ?2, problem = ?3, position = ifnull(?4, position), "
-                 "updated_ms = iif(?4 IS NULL, updated_ms, ?2) WHERE name = ?1",
-                 "siss", arg_text(args, "source"), txn_now(t), json_get_text(args, "problem"),
-                 arg_text(args, "position")) == OK);
+    check(sql_run(t, "INSERT OR IGNORE INTO advisory_source (name) VALUES (?)", arg_text(args, "source")) ==
+          OK);
+    check(sql_run(t,
+                  "UPDATE advisory_source SET tried_ms = ?2, problem = ?3, position = ifnull(?4, position), "
+                  "updated_ms = iif(?4 IS NULL, updated_ms, ?2) WHERE name = ?1",
+                  arg_text(args, "source"), txn_now(t), json_get_text(args, "problem"),
+                  arg_text(args, "position")) == OK);
     return OK;
 }

@@ -27,28 +27,28 @@ enum { OVERDUE_MAX_MS = 3 * 24 * 3600 * 1000 }; /* an outage over a weekend fail
 void coverage_add(struct txn *t, int64_t revision)
 {
     if (txn_has(t, "advisory_coverage"))
-        check(sql_do(t,
-                     "INSERT OR IGNORE INTO advisory_coverage SELECT revision, source, "
-                     "(SELECT family FROM advisory_package p WHERE p.id = advisory.id) FROM advisory "
-                     "WHERE revision = ? AND " SHOWS_COVERAGE,
-                     "i", revision) == OK);
+        check(sql_run(t,
+                      "INSERT OR IGNORE INTO advisory_coverage SELECT revision, source, "
+                      "(SELECT family FROM advisory_package p WHERE p.id = advisory.id) FROM advisory "
+                      "WHERE revision = ? AND " SHOWS_COVERAGE,
+                      revision) == OK);
 }
 
 /* The successor of a followed source may bring no new record, so it takes over one row of each family. */
 void coverage_share(struct txn *t, int64_t revision, const char *source)
 {
     if (txn_has(t, "advisory_coverage"))
-        check(sql_do(t,
-                     "UPDATE advisory_coverage AS c SET source = ?2 WHERE revision = ?1 AND NOT EXISTS "
-                     "(SELECT 1 FROM advisory_coverage WHERE source = ?2 AND family = c.family) "
-                     "AND (SELECT tried_ms FROM advisory_source WHERE name = c.source)",
-                     "is", revision, source) == OK);
+        check(sql_run(t,
+                      "UPDATE advisory_coverage AS c SET source = ?2 WHERE revision = ?1 AND NOT EXISTS "
+                      "(SELECT 1 FROM advisory_coverage WHERE source = ?2 AND family = c.family) "
+                      "AND (SELECT tried_ms FROM advisory_source WHERE name = c.source)",
+                      revision, source) == OK);
 }
 
 void coverage_remove(struct txn *t, int64_t revision)
 {
     if (txn_has(t, "advisory_coverage"))
-        check(sql_do(t, "DELETE FROM advisory_coverage WHERE revision = ?", "i", revision) == OK);
+        check(sql_run(t, "DELETE FROM advisory_coverage WHERE revision = ?", revision) == OK);
 }
 
 static bool table_is_filled(struct meta_reader *r)
@@ -72,9 +72,7 @@ bool advisories_cover(struct meta_reader *r, const char *type)
     else
         q = sql_read(r, RECORDS_WITH("p.id < 'MAL-'") " UNION ALL " RECORDS_WITH("p.id >= 'MAL.'"));
     arena_init(&a);
-    sql_bind(q, "s", type_family(&a, type));
-    bool is_covered = sql_row(q);
-    sql_end(q);
+    bool is_covered = sql_has_row(sql_with(q, type_family(&a, type)));
     arena_release(&a);
     return is_covered;
 }
@@ -102,7 +100,7 @@ bool advisories_are_stale(struct meta_reader *r, const char *type)
                                 "(SELECT 1 FROM advisory_coverage WHERE source = s.name AND family = ?) "
                                 "ORDER BY updated_ms DESC");
     arena_init(&a);
-    sql_bind(q, "s", type_family(&a, type));
+    sql_with(q, type_family(&a, type));
     while (!is_stale && sql_row(q)) {
         bool is_by_hand = sql_int(q, 2) != 0;
         if (is_by_hand)

@@ -148,7 +148,7 @@ static void aliases_merge(struct meta_reader *r, struct arena *a, struct finding
     f->summary = f->link = f->source = f->vector = "";
     f->score = -1;
     f->is_informational = true;
-    sql_bind(q, "s", f->id);
+    sql_with(q, f->id);
     while (sql_row(q)) {
         f->ids = arena_grow(a, f->ids, f->id_count, sizeof *f->ids);
         f->ids[f->id_count++] = sql_str(q, ID, a);
@@ -398,8 +398,8 @@ unsigned advisory_sources(struct meta_reader *r, struct arena *a, struct advisor
     *ret = NULL;
     if (!advisories_ready(r))
         return 0;
-    struct sql *q = sql_read(r, "SELECT name, records, newest_ms, updated_ms, tried_ms, problem, position "
-                                "FROM advisory_source ORDER BY updated_ms DESC, name");
+    struct sql *q = sql_query(r, "SELECT name, records, newest_ms, updated_ms, tried_ms, problem, position "
+                                 "FROM advisory_source ORDER BY updated_ms DESC, name");
     while (sql_row(q)) {
         *ret = arena_grow(a, *ret, count, sizeof **ret);
         (*ret)[count++] = (struct advisory_source){

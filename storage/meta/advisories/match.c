@@ -163,9 +163,10 @@ static void digest_search(struct match_search *s)
     if (!hex_decode(s->block->key, 2 * sizeof digest, digest))
         return;
     struct sql *q =
-        sql_read(s->reader, "SELECT a.repo_id, ifnull(a.name, a.path), ifnull(a.version, '') FROM artifact a "
-                            "WHERE a.blob_id IN (SELECT id FROM blob WHERE sha256 = ?)");
-    sql_bind(q, "b", digest, sizeof digest);
+        sql_query(s->reader,
+                  "SELECT a.repo_id, ifnull(a.name, a.path), ifnull(a.version, '') FROM artifact a "
+                  "WHERE a.blob_id IN (SELECT id FROM blob WHERE sha256 = ?)",
+                  sql_bytes(digest, sizeof digest));
     while (sql_row(q))
         if (!block_exempts(s->block, sql_int(q, 0)))
             place_note(s->places, sql_int(q, 0), sql_str(q, 1, NULL), sql_str(q, 2, NULL), "stored");
@@ -343,7 +344,7 @@ static json_int_t causes_search(struct meta_reader *r, const struct cause_kind *
     if (end > cursor + STEP_CAUSES)
         end = cursor + STEP_CAUSES;
     arena_init(&a);
-    sql_bind(q, "ii", cursor, end);
+    sql_with(q, cursor, end);
     while (json_array_size(matches) < STEP_MATCHES && sql_row(q)) {
         cursor = sql_int(q, 0);
         kind->search(r, &a, q, matches);
@@ -413,12 +414,13 @@ static bool match_store(struct txn *t, const json_t *match)
     if (!resource || !match_is_new(t, match, text))
         return false;
     int64_t id = counter_next(t, "advisory_match");
-    check(sql_do(t,
-                 "INSERT INTO advisory_match (id, found_ms, repo_id, block, advisory, name, data) VALUES (?, "
-                 "?, ?, ?, ?, ?, ?)",
-                 "iiiisss", id, txn_now(t), repo_id, arg_int(data, "block", 0), arg_text(data, "advisory"),
-                 name, text) == OK);
-    check(sql_do(t, "DELETE FROM advisory_match WHERE id <= ?", "i", id - ROWS_KEPT) == OK);
+    check(
+        sql_run(t,
+                "INSERT INTO advisory_match (id, found_ms, repo_id, block, advisory, name, data) VALUES (?, "
+                "?, ?, ?, ?, ?, ?)",
+                id, txn_now(t), repo_id, arg_int(data, "block", 0), arg_text(data, "advisory"), name,
+                text) == OK);
+    check(sql_run(t, "DELETE FROM advisory_match WHERE id <= ?", id - ROWS_KEPT) == OK);
     audit_append(t, &(struct audit_entry){ .actor = "system",
                                            .action = "advisory.match",
                                            .type = "advisory",
@@ -437,17 +439,16 @@ enum err op_advisory_match(struct txn *t, const json_t *args, json_t **ret_resul
 
     json_array_foreach (json_object_get(args, "matches"), i, match)
         is_spent = is_spent || (match_store(t, match) && txn_spent(t));
-    is_spent = is_spent || sql_repeat(t,
-                                      "DELETE FROM content_unmatched WHERE id = "
-                                      "(SELECT min(id) FROM content_unmatched) AND id <= ?",
-                                      "i", arg_int(args, "contents", 0));
+    is_spent = is_spent || sql_run_repeatedly(t,
+                                              "DELETE FROM content_unmatched WHERE id = "
+                                              "(SELECT min(id) FROM content_unmatched) AND id <= ?",
+                                              arg_int(args, "contents", 0));
     *ret_result = json_pack("{s:b}", "more", is_spent);
     if (is_spent)
         return OK;
-    return sql_do(t,
-                  "INSERT INTO counter (name, value) VALUES ('matched_advisory', ?), ('matched_block', ?), "
-                  "('matched_content', ?) "
-                  "ON CONFLICT (name) DO UPDATE SET value = max(value, excluded.value)",
-                  "iii", arg_int(args, "revision", 0), arg_int(args, "block", 0),
-                  arg_int(args, "contents", 0));
+    return sql_run(t,
+                   "INSERT INTO counter (name, value) VALUES ('matched_advisory', ?), ('matched_block', ?), "
+                   "('matched_content', ?) "
+                   "ON CONFLICT (name) DO UPDATE SET value = max(value, excluded.value)",
+                   arg_int(args, "revision", 0), arg_int(args, "block", 0), arg_int(args, "contents", 0));
 }

@@ -122,10 +122,10 @@ enum err op_cooldown_fix(struct txn *t, const json_t *args, json_t **ret_result,
     if (e != OK)
         return e;
     const char *type = sql_text(t, a, "SELECT type FROM repository WHERE id = ?", repo_id);
-    check(sql_do(t,
-                 "UPDATE cooldown_block SET is_fix = 1 "
-                 "WHERE repo_id = ? AND key = ? AND version = ? AND is_fix IS NULL",
-                 "iss", repo_id, package_key(a, type, package), version) == OK);
+    check(sql_run(t,
+                  "UPDATE cooldown_block SET is_fix = 1 "
+                  "WHERE repo_id = ? AND key = ? AND version = ? AND is_fix IS NULL",
+                  repo_id, package_key(a, type, package), version) == OK);
     if (sql_changes(t) == 0)
         return OK;
     const char *repo = sql_text(t, a, "SELECT name FROM repository WHERE id = ?", repo_id);

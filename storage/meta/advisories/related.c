@@ -7,19 +7,19 @@
 void relations_add(struct txn *t, int64_t revision)
 {
     if (txn_has(t, "advisory_relation"))
-        check(sql_do(t,
-                     "INSERT OR IGNORE INTO advisory_relation SELECT advisory.id, upper(j.value) "
-                     "FROM advisory, json_each('[\"$.related\", \"$.upstream\"]') m, "
-                     "json_each(iif(json_valid(record), record, NULL), m.value) j WHERE revision = ?",
-                     "i", revision) == OK);
+        check(sql_run(t,
+                      "INSERT OR IGNORE INTO advisory_relation SELECT advisory.id, upper(j.value) "
+                      "FROM advisory, json_each('[\"$.related\", \"$.upstream\"]') m, "
+                      "json_each(iif(json_valid(record), record, NULL), m.value) j WHERE revision = ?",
+                      revision) == OK);
 }
 
 void relations_remove(struct txn *t, int64_t revision)
 {
     if (txn_has(t, "advisory_relation"))
-        check(sql_do(t,
-                     "DELETE FROM advisory_relation WHERE id = (SELECT id FROM advisory WHERE revision = ?)",
-                     "i", revision) == OK);
+        check(sql_run(t,
+                      "DELETE FROM advisory_relation WHERE id = (SELECT id FROM advisory WHERE revision = ?)",
+                      revision) == OK);
 }
 
 bool advisory_relations_ready(struct meta_reader *r)
@@ -29,7 +29,7 @@ bool advisory_relations_ready(struct meta_reader *r)
 
 static void keys_add(struct sql *q, const char *id, json_t *set)
 {
-    sql_bind(q, "s", id);
+    sql_with(q, id);
     while (sql_row(q))
         json_object_set_new(set, sql_str(q, 0, NULL), json_null());
     sql_end(q);

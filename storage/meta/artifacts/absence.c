@@ -34,17 +34,9 @@ bool remotes_answer_404(struct meta_reader *r, int64_t repo_id, int64_t remotes)
                       remotes);
 }
 
-static int64_t purge_serial_read(struct sql *q, int64_t repo_id)
-{
-    sql_bind(q, "i", repo_id);
-    int64_t serial = sql_row(q) ? sql_int(q, 0) : 0;
-    sql_end(q);
-    return serial;
-}
-
 int64_t absence_purge_serial(struct meta_reader *r, int64_t repo_id)
 {
-    return purge_serial_read(sql_read(r, "SELECT " PURGE_SERIAL), repo_id);
+    return sql_number(r, "SELECT " PURGE_SERIAL, repo_id);
 }
 
 /* --- deleting --- */
@@ -52,11 +44,11 @@ int64_t absence_purge_serial(struct meta_reader *r, int64_t repo_id)
 /* Call it with 1 after inserting the row, and with -1 before deleting it. */
 static void summary_count(struct txn *t, int64_t repo_id, const char *path, int64_t change)
 {
-    check(sql_do(t,
-                 "UPDATE absence_summary SET regular = regular + ?3 * (1 - a.is_overflow), "
-                 "overflow = overflow + ?3 * a.is_overflow FROM absence a "
-                 "WHERE absence_summary.repo_id = ?1 AND a.repo_id = ?1 AND a.path = ?2",
-                 "isi", repo_id, path, change) == OK);
+    check(sql_run(t,
+                  "UPDATE absence_summary SET regular = regular + ?3 * (1 - a.is_overflow), "
+                  "overflow = overflow + ?3 * a.is_overflow FROM absence a "
+                  "WHERE absence_summary.repo_id = ?1 AND a.repo_id = ?1 AND a.path = ?2",
+                  repo_id, path, change) == OK);
 }
 
 void absence_delete(struct txn *t, int64_t repo_id, const char *path)
@@ -64,7 +56,7 @@ void absence_delete(struct txn *t, int64_t repo_id, const char *path)
     if (!txn_has(t, "absence"))
         return;
     summary_count(t, repo_id, path, -1);
-    check(sql_do(t, "DELETE FROM absence WHERE repo_id = ? AND path = ?", "is", repo_id, path) == OK);
+    check(sql_run(t, "DELETE FROM absence WHERE repo_id = ? AND path = ?", repo_id, path) == OK);
 }
 
 /* Deletes the first path that the bound query gives. Returns false if there is none. */
@@ -90,8 +82,8 @@ bool absences_purge(struct txn *t, int64_t repo_id, const char *first, const cha
         if (txn_spent(t))
             return true;
     }
-    check(sql_do(t, "DELETE FROM absence_summary WHERE repo_id = ? AND regular + overflow <= 0", "i",
-                 repo_id) == OK);
+    check(sql_run(t, "DELETE FROM absence_summary WHERE repo_id = ? AND regular + overflow <= 0", repo_id) ==
+          OK);
     return false;
 }
 
@@ -110,7 +102,7 @@ static void oldest_delete(struct txn *t, int64_t repo_id, bool is_overflow, int6
 /* Makes room for one row, and returns true if that room is in the overflow. */
 static bool room_make(struct txn *t, int64_t repo_id, int64_t expired_ms)
 {
-    check(sql_do(t, "INSERT OR IGNORE INTO absence_summary (repo_id) VALUES (?)", "i", repo_id) == OK);
+    check(sql_run(t, "INSERT OR IGNORE INTO absence_summary (repo_id) VALUES (?)", repo_id) == OK);
     oldest_delete(t, repo_id, false, expired_ms);
 
     struct sql *q = sql_query(t, "SELECT regular, overflow FROM absence_summary WHERE repo_id = ?", repo_id);
@@ -140,20 +132,20 @@ static void absence_put(struct txn *t, const json_t *row, int64_t expired_ms)
     if (!path || !note_is_current(t, repo_id, path, checked_ms))
         return;
     /* A purge can overtake the batch on its way to the leader. */
-    int64_t serial = purge_serial_read(sql_txn(t, "SELECT " PURGE_SERIAL), repo_id);
+    int64_t serial = sql_number(t, "SELECT " PURGE_SERIAL, repo_id);
     if (arg_int(row, "purge_serial", serial) != serial)
         return;
     absence_delete(t, repo_id, path);
     bool is_overflow = room_make(t, repo_id, expired_ms);
     check(
-        sql_do(t,
-               "INSERT INTO absence (repo_id, path, remotes, status, checked_ms, is_overflow, purge_serial) "
-               "VALUES (?1, ?2, ?3, ?4, ?5, ?6, " PURGE_SERIAL ")",
-               "isiiii", repo_id, path, remotes, status, checked_ms, (int64_t)is_overflow) == OK);
+        sql_run(t,
+                "INSERT INTO absence (repo_id, path, remotes, status, checked_ms, is_overflow, purge_serial) "
+                "VALUES (?1, ?2, ?3, ?4, ?5, ?6, " PURGE_SERIAL ")",
+                repo_id, path, remotes, status, checked_ms, is_overflow) == OK);
     summary_count(t, repo_id, path, 1);
     if (status == ABSENCE_BY_404)
-        check(sql_do(t, "UPDATE absence_summary SET remotes_with_404 = ? WHERE repo_id = ?", "ii", remotes,
-                     repo_id) == OK);
+        check(sql_run(t, "UPDATE absence_summary SET remotes_with_404 = ? WHERE repo_id = ?", remotes,
+                      repo_id) == OK);
 }
 
 enum err op_absence_note(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)

@@ -191,17 +191,17 @@ static int64_t parts_get(const struct settlement *s, const char *prefix)
 
 static void parts_set(const struct settlement *s, const char *prefix, const char *version, int64_t parts)
 {
-    check(sql_do(s->txn,
-                 "INSERT INTO incomplete_release (repo_id, prefix, version, parts, changed_ms) "
-                 "VALUES (?1, ?2, ?3, ?4, ?5) ON CONFLICT DO UPDATE SET parts = ?4, changed_ms = ?5",
-                 "issii", s->repo_id, prefix, version, parts, txn_now(s->txn)) == OK);
+    check(sql_run(s->txn,
+                  "INSERT INTO incomplete_release (repo_id, prefix, version, parts, changed_ms) "
+                  "VALUES (?1, ?2, ?3, ?4, ?5) ON CONFLICT DO UPDATE SET parts = ?4, changed_ms = ?5",
+                  s->repo_id, prefix, version, parts, txn_now(s->txn)) == OK);
 }
 
 /* True if the release had a row. */
 static bool row_delete(struct txn *t, int64_t repo_id, const char *prefix)
 {
-    check(sql_do(t, "DELETE FROM incomplete_release WHERE repo_id = ? AND prefix = ?", "is", repo_id,
-                 prefix) == OK);
+    check(sql_run(t, "DELETE FROM incomplete_release WHERE repo_id = ? AND prefix = ?", repo_id, prefix) ==
+          OK);
     return sql_changes(t) > 0;
 }
 
@@ -332,18 +332,18 @@ void incomplete_release_prune(struct txn *t, int64_t repo_id, const char *path)
 
     if (!has_incomplete_releases(t, repo_id) || !repository_read(&s))
         return;
-    check(sql_do(t,
-                 "DELETE FROM incomplete_release WHERE repo_id = ?1 AND prefix = ?2 "
-                 "AND NOT EXISTS (SELECT 1 FROM artifact WHERE repo_id = ?1 AND " BEGINS_WITH_PREFIX ") "
-                 "AND NOT EXISTS (SELECT 1 FROM deleted_artifact WHERE repo_id = ?1 AND " BEGINS_WITH_PREFIX
-                 ")",
-                 "is", repo_id, release_prefix(s.arena, s.type, path, NULL, NULL)) == OK);
+    check(sql_run(t,
+                  "DELETE FROM incomplete_release WHERE repo_id = ?1 AND prefix = ?2 "
+                  "AND NOT EXISTS (SELECT 1 FROM artifact WHERE repo_id = ?1 AND " BEGINS_WITH_PREFIX ") "
+                  "AND NOT EXISTS (SELECT 1 FROM deleted_artifact WHERE repo_id = ?1 AND " BEGINS_WITH_PREFIX
+                  ")",
+                  repo_id, release_prefix(s.arena, s.type, path, NULL, NULL)) == OK);
 }
 
 bool incomplete_releases_forget(struct txn *t, int64_t repo_id)
 {
-    return sql_repeat(t,
-                      "DELETE FROM incomplete_release WHERE repo_id = ?1 AND prefix = "
-                      "(SELECT prefix FROM incomplete_release WHERE repo_id = ?1)",
-                      "i", repo_id);
+    return sql_run_repeatedly(t,
+                              "DELETE FROM incomplete_release WHERE repo_id = ?1 AND prefix = "
+                              "(SELECT prefix FROM incomplete_release WHERE repo_id = ?1)",
+                              repo_id);
 }

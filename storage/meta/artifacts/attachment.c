@@ -35,28 +35,20 @@ bool image_has_only_attachments(struct meta_reader *r, int64_t repo_id, const ch
 void attachment_mark(struct txn *t, int64_t repo_id, const char *path, bool is_attachment)
 {
     if (txn_has(t, "attachment"))
-        check(sql_do(t,
-                     "UPDATE artifact SET is_attachment = nullif(?3, 0) "
-                     "WHERE repo_id = ?1 AND path = ?2 AND is_attachment IS NOT nullif(?3, 0)",
-                     "isi", repo_id, path, (int64_t)is_attachment) == OK);
+        check(sql_run(t,
+                      "UPDATE artifact SET is_attachment = nullif(?3, 0) "
+                      "WHERE repo_id = ?1 AND path = ?2 AND is_attachment IS NOT nullif(?3, 0)",
+                      repo_id, path, is_attachment) == OK);
 }
 
 #define MARK_OF_FILE "SELECT 1 FROM attachment WHERE repo_id = ? AND path = ?"
 
-static bool mark_exists(struct sql *q, int64_t repo_id, const char *path)
-{
-    sql_bind(q, "is", repo_id, path);
-    bool found = sql_row(q);
-    sql_end(q);
-    return found;
-}
-
 bool file_is_attachment(struct meta_reader *r, int64_t repo_id, const char *path)
 {
-    return reader_has(r, "attachment") && mark_exists(sql_read(r, MARK_OF_FILE), repo_id, path);
+    return reader_has(r, "attachment") && sql_exists(r, MARK_OF_FILE, repo_id, path);
 }
 
 bool attachment_is_marked(struct txn *t, int64_t repo_id, const char *path)
 {
-    return txn_has(t, "attachment") && mark_exists(sql_txn(t, MARK_OF_FILE), repo_id, path);
+    return txn_has(t, "attachment") && sql_exists(t, MARK_OF_FILE, repo_id, path);
 }

@@ -11,14 +11,14 @@ void collected_part_add(struct txn *t, int64_t repo_id, const char *path)
 {
     if (!txn_has(t, "collected_part"))
         return;
-    check(sql_do(t,
-                 "INSERT INTO collected_part (repo_id, path, collected_ms) VALUES (?1, ?2, ?3) "
-                 "ON CONFLICT DO UPDATE SET collected_ms = ?3",
-                 "isi", repo_id, path, txn_date(t)) == OK);
-    check(sql_do(t,
-                 "DELETE FROM collected_part WHERE (repo_id, path) IN "
-                 "(SELECT repo_id, path FROM collected_part WHERE collected_ms < ? LIMIT 2)",
-                 "i", txn_settled(t) - DAY_MS) == OK);
+    check(sql_run(t,
+                  "INSERT INTO collected_part (repo_id, path, collected_ms) VALUES (?1, ?2, ?3) "
+                  "ON CONFLICT DO UPDATE SET collected_ms = ?3",
+                  repo_id, path, txn_date(t)) == OK);
+    check(sql_run(t,
+                  "DELETE FROM collected_part WHERE (repo_id, path) IN "
+                  "(SELECT repo_id, path FROM collected_part WHERE collected_ms < ? LIMIT 2)",
+                  txn_settled(t) - DAY_MS) == OK);
 }
 
 bool part_was_collected(struct meta_reader *r, int64_t repo_id, const char *path)

@@ -35,25 +35,16 @@ bool release_parts_suffice(int64_t parts)
     return (parts & (1 << PART_MAIN | 1 << CLASSIFIED_FILE_OF_0_6_0)) != 0;
 }
 
-static bool row_exists(struct sql *q, int64_t repo_id, const char *text)
-{
-    sql_bind(q, "is", repo_id, text);
-    bool found = sql_row(q);
-    sql_end(q);
-    return found;
-}
-
 static bool lacks_file(struct meta_reader *r, int64_t repo_id, const char *path)
 {
-    return path &&
-           !row_exists(sql_read(r, "SELECT 1 FROM artifact WHERE repo_id = ? AND path = ?"), repo_id, path);
+    return path && !sql_exists(r, "SELECT 1 FROM artifact WHERE repo_id = ? AND path = ?", repo_id, path);
 }
 
 static bool upload_is_open(struct meta_reader *r, int64_t repo_id, const char *prefix)
 {
     return prefix && reader_has(r, "incomplete_release") &&
-           row_exists(sql_read(r, "SELECT 1 FROM incomplete_release WHERE repo_id = ? AND prefix = ?"),
-                      repo_id, prefix);
+           sql_exists(r, "SELECT 1 FROM incomplete_release WHERE repo_id = ? AND prefix = ?", repo_id,
+                      prefix);
 }
 
 bool release_is_complete(struct meta_reader *r, int64_t repo_id, const char *type, const char *path)
@@ -87,8 +78,9 @@ bool folder_has_complete_release(struct meta_reader *r, int64_t repo_id, const c
 bool folder_has_open_uploads(struct meta_reader *r, int64_t repo_id, const char *folder)
 {
     return reader_has(r, "incomplete_release") &&
-           row_exists(sql_read(r, "SELECT 1 FROM incomplete_release WHERE repo_id = ?1 "
-                                  "AND prefix >= ?2 || '/' AND prefix < ?2 || '0'"),
+           sql_exists(r,
+                      "SELECT 1 FROM incomplete_release WHERE repo_id = ?1 "
+                      "AND prefix >= ?2 || '/' AND prefix < ?2 || '0'",
                       repo_id, folder);
 }
 

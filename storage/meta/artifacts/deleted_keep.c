@@ -77,8 +77,8 @@ static void copy_insert(struct txn *t, struct keeping *keeping, const struct fil
     int64_t flags = keeping->period_ms ? 0 : DELETED_FOR_PUSH, deletion_id = 0;
 
     if (!txn_has(t, DELETION_SCHEMA)) {
-        check(sql_do(t, INSERT_COPY("", ""), "isiiii", keeping->repo_id, file->path, file->id, flags, date_ms,
-                     until_ms > claimed_until_ms ? until_ms : claimed_until_ms) == OK);
+        check(sql_run(t, INSERT_COPY("", ""), keeping->repo_id, file->path, file->id, flags, date_ms,
+                      until_ms > claimed_until_ms ? until_ms : claimed_until_ms) == OK);
         return;
     }
     if (keeping->period_ms) {
@@ -86,12 +86,12 @@ static void copy_insert(struct txn *t, struct keeping *keeping, const struct fil
             deletion_for(t, keeping, file->role == DELETION_VISIBLE ? file->path : NULL, removal->cause);
         deletion_file_add(t, deletion_id, keeping->type, file);
     }
-    check(sql_do(
+    check(sql_run(
               t,
               INSERT_COPY(", deletion_id, claimed_until_ms, serial, origin, origin_ms, is_attachment, yanked",
                           ", nullif(?7, 0), ?8, ifnull(replaced_serial, doc), origin, origin_ms, "
                           "is_attachment, yanked"),
-              "isiiiiii", keeping->repo_id, file->path, file->id, flags, date_ms, until_ms, deletion_id,
+              keeping->repo_id, file->path, file->id, flags, date_ms, until_ms, deletion_id,
               claimed_until_ms) == OK);
 }
 
@@ -170,10 +170,10 @@ void deleted_documents(struct txn *t, int64_t repo_id, const json_t *items)
             continue;
         removal.path = arg_text(item, "path");
         if (deleted_keep(t, &removal))
-            check(sql_do(t,
-                         "UPDATE blob SET refs = refs + 1 WHERE id = (SELECT blob_id FROM artifact "
-                         "WHERE repo_id = ? AND path = ?)",
-                         "is", repo_id, removal.path) == OK);
+            check(sql_run(t,
+                          "UPDATE blob SET refs = refs + 1 WHERE id = (SELECT blob_id FROM artifact "
+                          "WHERE repo_id = ? AND path = ?)",
+                          repo_id, removal.path) == OK);
     }
 }
 
@@ -213,11 +213,11 @@ void deleted_restored(struct txn *t, const struct deleted_row *copy)
     if (!txn_has(t, DELETION_SCHEMA))
         return;
     check(
-        sql_do(t,
-               "UPDATE artifact SET replaced_serial = d.serial, origin = d.origin, origin_ms = d.origin_ms, "
-               "is_attachment = d.is_attachment, yanked = d.yanked FROM deleted_artifact d "
-               "WHERE d.id = ? AND artifact.repo_id = d.repo_id AND artifact.path = d.path",
-               "i", copy->id) == OK);
+        sql_run(t,
+                "UPDATE artifact SET replaced_serial = d.serial, origin = d.origin, origin_ms = d.origin_ms, "
+                "is_attachment = d.is_attachment, yanked = d.yanked FROM deleted_artifact d "
+                "WHERE d.id = ? AND artifact.repo_id = d.repo_id AND artifact.path = d.path",
+                copy->id) == OK);
     deleted_drop(t, copy->id, DELETION_FILE_RESTORED);
 }
 
@@ -225,9 +225,9 @@ void deleted_leave_to_push(struct txn *t, int64_t id)
 {
     record_settle(t, id, DELETION_FILE_PURGED);
     store_count_deleted(t, id, -1);
-    check(sql_do(t,
-                 "UPDATE deleted_artifact SET deletion_id = NULL, until_ms = claimed_until_ms, "
-                 "hidden = hidden | ? WHERE id = ?",
-                 "ii", (int64_t)DELETED_FOR_PUSH, id) == OK);
+    check(sql_run(t,
+                  "UPDATE deleted_artifact SET deletion_id = NULL, until_ms = claimed_until_ms, "
+                  "hidden = hidden | ? WHERE id = ?",
+                  DELETED_FOR_PUSH, id) == OK);
     store_count_deleted(t, id, 1);
 }

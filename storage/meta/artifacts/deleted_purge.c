@@ -84,18 +84,18 @@ static bool deletion_empty(struct txn *t, int64_t id, struct purged *sum)
         more = count == FILES_MAX || txn_spent(t);
     }
     sql_end(q);
-    check(sql_do(t, "UPDATE deletion SET swept_id = ?, sweep_ms = ? WHERE id = ? AND sweep_ms = 0", "iii",
-                 swept_id, more ? 0 : txn_date(t) + ENDED_RECORD_MS, id) == OK);
+    check(sql_run(t, "UPDATE deletion SET swept_id = ?, sweep_ms = ? WHERE id = ? AND sweep_ms = 0", swept_id,
+                  more ? 0 : txn_date(t) + ENDED_RECORD_MS, id) == OK);
     return more;
 }
 
 static void record_remove(struct txn *t, int64_t id)
 {
-    if (!sql_repeat(t,
-                    "DELETE FROM deletion_file WHERE deletion_id = ?1 AND file_id = "
-                    "(SELECT min(file_id) FROM deletion_file WHERE deletion_id = ?1)",
-                    "i", id))
-        check(sql_do(t, "DELETE FROM deletion WHERE id = ?", "i", id) == OK);
+    if (!sql_run_repeatedly(t,
+                            "DELETE FROM deletion_file WHERE deletion_id = ?1 AND file_id = "
+                            "(SELECT min(file_id) FROM deletion_file WHERE deletion_id = ?1)",
+                            id))
+        check(sql_run(t, "DELETE FROM deletion WHERE id = ?", id) == OK);
 }
 
 /* --- deleted.sweep --- */
@@ -186,13 +186,12 @@ static void part_hand_over(struct txn *t, int64_t id, int64_t manifest_id, const
         return;
     store_count_deleted(t, part.id, -1);
     deletion_file_settle(t, id, part.id, DELETION_FILE_PURGED);
-    check(sql_do(t, "DELETE FROM deletion_file WHERE deletion_id = ? AND file_id = ?", "ii", id, part.id) ==
-          OK);
-    check(sql_do(t,
-                 "UPDATE deleted_artifact SET (deletion_id, deleted_ms, until_ms) = (SELECT deletion_id, "
-                 "deleted_ms, "
-                 "until_ms FROM deleted_artifact WHERE id = ?) WHERE id = ?",
-                 "ii", manifest_id, part.id) == OK);
+    check(sql_run(t, "DELETE FROM deletion_file WHERE deletion_id = ? AND file_id = ?", id, part.id) == OK);
+    check(sql_run(t,
+                  "UPDATE deleted_artifact SET (deletion_id, deleted_ms, until_ms) = (SELECT deletion_id, "
+                  "deleted_ms, "
+                  "until_ms FROM deleted_artifact WHERE id = ?) WHERE id = ?",
+                  manifest_id, part.id) == OK);
     deletion_file_add(t, heir.id, heir.type, &part);
     store_count_deleted(t, part.id, 1);
 }
@@ -207,7 +206,7 @@ static bool needed_parts_spare(struct txn *t, int64_t id, const json_t *args)
         part_hand_over(t, id, arg_int(need, "manifest_id", 0), json_get_text(need, "path"));
     int64_t checked_id = arg_int(args, "checked_id", 0);
     if (checked_id)
-        check(sql_do(t, "UPDATE deletion SET checked_id = ? WHERE id = ?", "ii", checked_id, id) == OK);
+        check(sql_run(t, "UPDATE deletion SET checked_id = ? WHERE id = ?", checked_id, id) == OK);
     return checked_id != 0;
 }
 

@@ -21,8 +21,8 @@ static void review_order(struct txn *t, int64_t repo_id, const char *owner)
         return;
     int64_t last_id = sql_number(t, "SELECT max(id) FROM deleted_artifact");
     if (last_id)
-        check(sql_do(t, "INSERT INTO deleted_review VALUES (?, nullif(?, 0), ?, 0, ?)", "iisi",
-                     counter_next(t, "deleted_review"), repo_id, owner, last_id) == OK);
+        check(sql_run(t, "INSERT INTO deleted_review VALUES (?, nullif(?, 0), ?, 0, ?)",
+                      counter_next(t, "deleted_review"), repo_id, owner, last_id) == OK);
 }
 
 static int64_t period_in(const json_t *config)
@@ -52,10 +52,10 @@ static void file_review(struct txn *t, const struct review *review)
     }
     const struct keeping *keeping = keeping_of(t, review->repo_id);
     if (keeping->type)
-        check(sql_do(t,
-                     "UPDATE deleted_artifact SET until_ms = iif(?2 > 0, deleted_ms + ?2, 0) "
-                     "WHERE id = ?1 AND " KEPT_FOR_USERS,
-                     "ii", review->after_id, keeping->period_ms) == OK);
+        check(sql_run(t,
+                      "UPDATE deleted_artifact SET until_ms = iif(?2 > 0, deleted_ms + ?2, 0) "
+                      "WHERE id = ?1 AND " KEPT_FOR_USERS,
+                      review->after_id, keeping->period_ms) == OK);
 }
 
 /* False: the review is finished. */
@@ -86,7 +86,7 @@ bool deleted_reviews_run(struct txn *t)
 {
     enum { ID, REPO_ID, OWNER, AFTER_ID, LAST_ID };
     struct sql *q =
-        sql_txn(t, "SELECT id, repo_id, owner, after_id, last_id FROM deleted_review ORDER BY id");
+        sql_query(t, "SELECT id, repo_id, owner, after_id, last_id FROM deleted_review ORDER BY id");
     struct review review = { 0 };
 
     if (sql_row(q))
@@ -99,9 +99,9 @@ bool deleted_reviews_run(struct txn *t)
     if (!review.id)
         return false;
     if (review_step(t, &review))
-        check(sql_do(t, "UPDATE deleted_review SET after_id = ? WHERE id = ?", "ii", review.after_id,
-                     review.id) == OK);
+        check(sql_run(t, "UPDATE deleted_review SET after_id = ? WHERE id = ?", review.after_id, review.id) ==
+              OK);
     else
-        check(sql_do(t, "DELETE FROM deleted_review WHERE id = ?", "i", review.id) == OK);
+        check(sql_run(t, "DELETE FROM deleted_review WHERE id = ?", review.id) == OK);
     return true;
 }

@@ -32,12 +32,13 @@ json_t *deleted_tags_of(struct meta_reader *r, struct arena *a, int64_t repo_id,
         return tags;
     int64_t since_ms = deletion_began_ms(r, a, repo_id, &row);
     const char *folder = image_reference_path(a, image_reference_at(a, manifest).package, "");
-    struct sql *q = sql_read(r, "SELECT path FROM deleted_artifact d INDEXED BY deleted_artifact_by_blob "
-                                "WHERE repo_id = ?2 AND instr(path, ?3) = 1 AND deleted_ms >= ?4 "
-                                "AND id = (SELECT max(id) FROM deleted_artifact "
-                                "WHERE repo_id = ?2 AND path = d.path) AND blob_id IN " BLOBS_WITH("?1"));
-    sql_bind(q, "bisi", (const void *)row.digests.sha256, sizeof row.digests.sha256, repo_id, folder,
-             since_ms);
+    struct sql *q =
+        sql_query(r,
+                  "SELECT path FROM deleted_artifact d INDEXED BY deleted_artifact_by_blob "
+                  "WHERE repo_id = ?2 AND instr(path, ?3) = 1 AND deleted_ms >= ?4 "
+                  "AND id = (SELECT max(id) FROM deleted_artifact "
+                  "WHERE repo_id = ?2 AND path = d.path) AND blob_id IN " BLOBS_WITH("?1"),
+                  sql_bytes(row.digests.sha256, sizeof row.digests.sha256), repo_id, folder, since_ms);
     while (sql_row(q))
         json_array_append_new(tags, json_string(sql_str(q, 0, NULL)));
     sql_end(q);

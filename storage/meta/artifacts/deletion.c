@@ -58,11 +58,11 @@ int64_t deletion_begin(struct txn *t, int64_t repo_id, const json_t *cause)
     if (!cause)
         cause = request_envelope(t);
     check(
-        sql_do(t,
-               "INSERT INTO deletion (id, repo_id, repository, type, request_id, actor, reason, deleted_ms) "
-               "SELECT ?, id, name, type, ?, ?, ?, ? FROM repository WHERE id = ?",
-               "isssii", id, json_get_text(cause, "request_id"), actor_of(cause), reason_of(cause),
-               txn_date(t), repo_id) == OK);
+        sql_run(t,
+                "INSERT INTO deletion (id, repo_id, repository, type, request_id, actor, reason, deleted_ms) "
+                "SELECT ?, id, name, type, ?, ?, ?, ? FROM repository WHERE id = ?",
+                id, json_get_text(cause, "request_id"), actor_of(cause), reason_of(cause), txn_date(t),
+                repo_id) == OK);
     return id;
 }
 
@@ -119,17 +119,17 @@ static const char *unit_of(struct arena *a, const char *type, const struct delet
 
 void deletion_file_add(struct txn *t, int64_t id, const char *type, const struct deletion_file *file)
 {
-    check(sql_do(t,
-                 "INSERT INTO deletion_file (deletion_id, file_id, unit, path, name, version, size, role) "
-                 "VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
-                 "iissssii", id, file->id, unit_of(txn_arena(t), type, file), file->path, file->name,
-                 file->version, file->size, (int64_t)file->role) == OK);
+    check(sql_run(t,
+                  "INSERT INTO deletion_file (deletion_id, file_id, unit, path, name, version, size, role) "
+                  "VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
+                  id, file->id, unit_of(txn_arena(t), type, file), file->path, file->name, file->version,
+                  file->size, file->role) == OK);
     if (file->role == DELETION_INDEX)
         return;
-    check(sql_do(t,
-                 "UPDATE deletion SET files = files + 1, kept_files = kept_files + 1, bytes = bytes + ?, "
-                 "subject_id = ifnull(subject_id, nullif(?, 0)) WHERE id = ?",
-                 "iii", file->size, file->role == DELETION_VISIBLE ? file->id : 0, id) == OK);
+    check(sql_run(t,
+                  "UPDATE deletion SET files = files + 1, kept_files = kept_files + 1, bytes = bytes + ?, "
+                  "subject_id = ifnull(subject_id, nullif(?, 0)) WHERE id = ?",
+                  file->size, file->role == DELETION_VISIBLE ? file->id : 0, id) == OK);
 }
 
 void deletion_file_settle(struct txn *t, int64_t id, int64_t file_id, enum deletion_file_state state)
@@ -148,12 +148,12 @@ void deletion_file_settle(struct txn *t, int64_t id, int64_t file_id, enum delet
 
 void deletion_end(struct txn *t, int64_t id, const char *state)
 {
-    check(sql_do(t,
-                 "UPDATE deletion SET state = ?, sweep_ms = 0 WHERE id = ? AND state = '" DELETION_KEPT "'",
-                 "si", state, id) == OK);
+    check(sql_run(t,
+                  "UPDATE deletion SET state = ?, sweep_ms = 0 WHERE id = ? AND state = '" DELETION_KEPT "'",
+                  state, id) == OK);
     if (sql_changes(t) == 0)
         return;
-    check(sql_do(t, "DELETE FROM deletion_store WHERE deletion_id = ?", "i", id) == OK);
+    check(sql_run(t, "DELETE FROM deletion_store WHERE deletion_id = ?", id) == OK);
     if (t->keeping && t->keeping->deletion_id == id)
         t->keeping->deletion_id = 0;
     deleted_repository_release(t, id);

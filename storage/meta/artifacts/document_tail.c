@@ -34,7 +34,7 @@ void document_key_add(struct buf *base_keys, const char *key)
 /* Ends `q`, which selects the position and the revision of the last row. */
 static bool revision_read(struct sql *q, int64_t repo_id, const char *path, unsigned char ret[32])
 {
-    sql_bind(q, "is", repo_id, path);
+    sql_with(q, repo_id, path);
     bool has_entries = sql_row(q) && sql_int(q, 0) > 0 && sql_digest(q, 1, ret, 32);
     sql_end(q);
     return has_entries;
@@ -72,10 +72,7 @@ bool document_may_have_key(struct meta_reader *r, int64_t repo_id, const char *p
                                 "AND position = 0 AND instr(base_keys, ?4)");
 
     key_hash(key, hash);
-    sql_bind(q, "isss", repo_id, path, key, hash);
-    bool found = sql_row(q);
-    sql_end(q);
-    return found;
+    return sql_has_row(sql_with(q, repo_id, path, key, hash));
 }
 
 bool document_revision(struct meta_reader *r, int64_t repo_id, const char *path, unsigned char ret[32])
@@ -131,11 +128,12 @@ bool document_additions_read(struct meta_reader *r, int64_t repo_id, const char 
     if (!document_tails_available(r))
         return false;
     struct sql *q =
-        sql_read(r, "SELECT key, entry, revision FROM document_tail WHERE repo_id = ?1 AND path = ?2 "
-                    "AND position >= (SELECT position FROM document_tail WHERE repo_id = ?1 "
-                    "AND path = ?2 AND revision = ?3 ORDER BY position DESC LIMIT 1) "
-                    "ORDER BY position");
-    sql_bind(q, "isb", repo_id, path, (const void *)since, (size_t)32);
+        sql_query(r,
+                  "SELECT key, entry, revision FROM document_tail WHERE repo_id = ?1 AND path = ?2 "
+                  "AND position >= (SELECT position FROM document_tail WHERE repo_id = ?1 "
+                  "AND path = ?2 AND revision = ?3 ORDER BY position DESC LIMIT 1) "
+                  "ORDER BY position",
+                  repo_id, path, sql_bytes(since, 32));
     arena_init(&a);
     while (are_new && sql_row(q)) {
         const char *key = sql_str(q, 0, &a);
@@ -161,17 +159,17 @@ void document_revision_get(struct txn *t, int64_t repo_id, const char *path, uns
 void document_tail_drop(struct txn *t, int64_t repo_id, const char *path)
 {
     if (txn_has(t, "document_tail"))
-        check(!sql_do(t, "DELETE FROM document_tail WHERE repo_id = ? AND path = ?", "is", repo_id, path));
+        check(!sql_run(t, "DELETE FROM document_tail WHERE repo_id = ? AND path = ?", repo_id, path));
 }
 
 void document_tail_keep(struct txn *t, int64_t repo_id, const char *path, int64_t deleted_id)
 {
     if (txn_has(t, "document_tail"))
-        check(!sql_do(t,
-                      "UPDATE deleted_artifact SET tail = (SELECT group_concat(entry, '') FROM "
-                      "(SELECT entry FROM document_tail WHERE repo_id = ? AND path = ? AND position > 0 "
-                      "ORDER BY position)) WHERE id = ?",
-                      "isi", repo_id, path, deleted_id));
+        check(!sql_run(t,
+                       "UPDATE deleted_artifact SET tail = (SELECT group_concat(entry, '') FROM "
+                       "(SELECT entry FROM document_tail WHERE repo_id = ? AND path = ? AND position > 0 "
+                       "ORDER BY position)) WHERE id = ?",
+                       repo_id, path, deleted_id));
 }
 
 enum err document_tail_open(struct txn *t, int64_t repo_id, const json_t *item, struct why *why)
@@ -183,12 +181,12 @@ enum err document_tail_open(struct txn *t, int64_t repo_id, const json_t *item, 
         return schema_too_old(why);
     if (!key || !entry || !base_keys)
         return fail(why, ERR_BAD_REQUEST, "artifact.commit: open_tail needs entry_key, entry and base_keys");
-    return sql_do(t,
-                  "INSERT OR IGNORE INTO document_tail (repo_id, path, position, revision, room_bytes, "
-                  "room_entries, key, entry, base_keys) SELECT ?1, ?2, 0, b.sha256, ?3, ?4, ?5, ?6, ?7 "
-                  "FROM artifact a JOIN blob b ON b.id = a.blob_id WHERE a.repo_id = ?1 AND a.path = ?2",
-                  "isiisss", repo_id, path, arg_int(item, "room_bytes", 0), arg_int(item, "room_entries", 0),
-                  key, entry, base_keys);
+    return sql_run(t,
+                   "INSERT OR IGNORE INTO document_tail (repo_id, path, position, revision, room_bytes, "
+                   "room_entries, key, entry, base_keys) SELECT ?1, ?2, 0, b.sha256, ?3, ?4, ?5, ?6, ?7 "
+                   "FROM artifact a JOIN blob b ON b.id = a.blob_id WHERE a.repo_id = ?1 AND a.path = ?2",
+                   repo_id, path, arg_int(item, "room_bytes", 0), arg_int(item, "room_entries", 0), key,
+                   entry, base_keys);
 }
 
 /* Also renews the date of the document's row, which tells the caches. */
@@ -205,16 +203,16 @@ enum err document_tail_append(struct txn *t, int64_t repo_id, const json_t *item
         return fail(why, ERR_BAD_REQUEST, "artifact.commit: append needs entry_key, entry and if_sha256");
     const char *chained = arena_printf(txn_arena(t), "%s\n%s", expected_hex, entry);
     sha256(chained, strlen(chained), revision);
-    check(!sql_do(t,
-                  "INSERT INTO document_tail (repo_id, path, position, revision, room_bytes, room_entries, "
-                  "key, entry) SELECT ?1, ?2, position + 1, ?3, room_bytes - ?4, room_entries - 1, ?5, ?6 "
-                  "FROM (SELECT position, revision, room_bytes, room_entries FROM document_tail "
-                  "WHERE repo_id = ?1 AND path = ?2 ORDER BY position DESC LIMIT 1) WHERE revision = ?7",
-                  "isbissb", repo_id, path, (const void *)revision, sizeof revision, (int64_t)strlen(entry),
-                  key, entry, (const void *)expected, sizeof expected));
+    check(!sql_run(t,
+                   "INSERT INTO document_tail (repo_id, path, position, revision, room_bytes, room_entries, "
+                   "key, entry) SELECT ?1, ?2, position + 1, ?3, room_bytes - ?4, room_entries - 1, ?5, ?6 "
+                   "FROM (SELECT position, revision, room_bytes, room_entries FROM document_tail "
+                   "WHERE repo_id = ?1 AND path = ?2 ORDER BY position DESC LIMIT 1) WHERE revision = ?7",
+                   repo_id, path, sql_bytes(revision, sizeof revision), strlen(entry), key, entry,
+                   sql_bytes(expected, sizeof expected)));
     if (sql_changes(t) == 0)
         return fail(why, ERR_AGAIN, "'%.200s' has changed", path);
-    return sql_do(t,
-                  "UPDATE artifact SET modified_ms = max(modified_ms + 1, ?) WHERE repo_id = ? AND path = ?",
-                  "iis", txn_date(t), repo_id, path);
+    return sql_run(t,
+                   "UPDATE artifact SET modified_ms = max(modified_ms + 1, ?) WHERE repo_id = ? AND path = ?",
+                   txn_date(t), repo_id, path);
 }

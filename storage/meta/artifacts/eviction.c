@@ -123,12 +123,12 @@ static void digests_keep(struct txn *t, int64_t repo_id, const char *path)
 {
     if (txn_has(t, "evicted_file"))
         check(
-            sql_do(
+            sql_run(
                 t,
                 "INSERT OR REPLACE INTO evicted_file SELECT a.repo_id, a.path, a.name, a.version, b.sha256, "
                 "b.sha1, b.md5, b.sha512 FROM artifact a JOIN blob b ON b.id = a.blob_id "
                 "WHERE a.repo_id = ? AND a.path = ? AND a.doc IS NOT NULL AND a.version <> ''",
-                "is", repo_id, path) == OK);
+                repo_id, path) == OK);
 }
 
 /* The row of a download site's file lists the earlier contents that clients get during a cooldown. */
@@ -163,18 +163,18 @@ static bool copy_evict(struct txn *t, const json_t *copy)
     if (op_artifact_delete(t, copy, NULL, NULL) != OK)
         return false;
     if (repository_is_build_cache(txn_reader(t), repo_id)) /* Most of its keys never come back. */
-        check(sql_do(t, "DELETE FROM download WHERE repo_id = ? AND path = ?", "is", repo_id, path) == OK);
+        check(sql_run(t, "DELETE FROM download WHERE repo_id = ? AND path = ?", repo_id, path) == OK);
     if (!lists_editions(t, repo_id, path))
-        check(!sql_do(t, "DELETE FROM upstream WHERE repo_id = ? AND path = ? AND (? OR released_ms = 0)",
-                      "isi", repo_id, path, (int64_t)hidden));
+        check(!sql_run(t, "DELETE FROM upstream WHERE repo_id = ? AND path = ? AND (? OR released_ms = 0)",
+                       repo_id, path, hidden));
     return true;
 }
 
 static bool copy_keep(struct txn *t, const json_t *copy)
 {
-    check(!sql_do(t, "UPDATE upstream SET kept_until_ms = ? WHERE repo_id = ? AND path = ?", "iis",
-                  txn_now(t) + arg_int(copy, "keep_ms", 0), arg_int(copy, "repo_id", 0),
-                  arg_text(copy, "path")));
+    check(!sql_run(t, "UPDATE upstream SET kept_until_ms = ? WHERE repo_id = ? AND path = ?",
+                   txn_now(t) + arg_int(copy, "keep_ms", 0), arg_int(copy, "repo_id", 0),
+                   arg_text(copy, "path")));
     return sql_changes(t) > 0;
 }
 

@@ -76,11 +76,11 @@ void file_owners_note_copy(struct txn *t, int64_t member_id, const char *path)
     if (!txn_has(t, "file_owner"))
         return;
     check(
-        sql_do(t,
-               "UPDATE file_owner AS o SET sha256 = b.sha256, sha1 = b.sha1, md5 = b.md5, sha512 = b.sha512 "
-               "FROM artifact a JOIN blob b ON b.id = a.blob_id WHERE o.member_id = ?1 AND o.path = ?2 "
-               "AND a.repo_id = ?1 AND a.path = ?2 AND o.sha256 IS NOT b.sha256",
-               "is", member_id, path) == OK);
+        sql_run(t,
+                "UPDATE file_owner AS o SET sha256 = b.sha256, sha1 = b.sha1, md5 = b.md5, sha512 = b.sha512 "
+                "FROM artifact a JOIN blob b ON b.id = a.blob_id WHERE o.member_id = ?1 AND o.path = ?2 "
+                "AND a.repo_id = ?1 AND a.path = ?2 AND o.sha256 IS NOT b.sha256",
+                member_id, path) == OK);
 }
 
 enum err op_owner_record(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -93,12 +93,12 @@ enum err op_owner_record(struct txn *t, const json_t *args, json_t **ret_result,
         return fail(why, ERR_BAD_REQUEST, "owner.record: bad arguments");
     if (sql_number(t, "SELECT count(*) FROM repository WHERE id IN (?, ?)", group_id, member_id) != 2)
         return fail(why, ERR_NOT_FOUND, "the group or its member was deleted");
-    check(sql_do(t, "DELETE FROM file_owner WHERE group_id = ? AND path = ? AND member_id = ?", "isi",
-                 group_id, path, arg_int(args, "replaces", 0)) == OK);
-    check(sql_do(t,
-                 "INSERT OR IGNORE INTO file_owner (group_id, path, member_id, package, version) "
-                 "VALUES (?, ?, ?, ?, ?)",
-                 "isiss", group_id, path, member_id, package, version) == OK);
+    check(sql_run(t, "DELETE FROM file_owner WHERE group_id = ? AND path = ? AND member_id = ?", group_id,
+                  path, arg_int(args, "replaces", 0)) == OK);
+    check(sql_run(t,
+                  "INSERT OR IGNORE INTO file_owner (group_id, path, member_id, package, version) "
+                  "VALUES (?, ?, ?, ?, ?)",
+                  group_id, path, member_id, package, version) == OK);
     file_owners_note_copy(t, member_id, path);
     return OK;
 }
@@ -143,11 +143,12 @@ static const char *named_synonym(struct txn *t, int64_t group_id, const json_t *
 static void path_forget(struct txn *t, int64_t group_id, const char *path, const char *synonym)
 {
     if (synonym)
-        check(sql_do(t,
-                     "DELETE FROM file_owner WHERE group_id = ?1 AND package = ?3 AND (version, member_id) = "
-                     "(SELECT version, member_id FROM file_owner WHERE group_id = ?1 AND path = ?2)",
-                     "iss", group_id, path, synonym) == OK);
-    check(sql_do(t, "DELETE FROM file_owner WHERE group_id = ? AND path = ?", "is", group_id, path) == OK);
+        check(
+            sql_run(t,
+                    "DELETE FROM file_owner WHERE group_id = ?1 AND package = ?3 AND (version, member_id) = "
+                    "(SELECT version, member_id FROM file_owner WHERE group_id = ?1 AND path = ?2)",
+                    group_id, path, synonym) == OK);
+    check(sql_run(t, "DELETE FROM file_owner WHERE group_id = ? AND path = ?", group_id, path) == OK);
 }
 
 enum err op_owner_forget(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -178,6 +179,6 @@ enum err op_owner_forget(struct txn *t, const json_t *args, json_t **ret_result,
 
 bool file_owners_forget(struct txn *t, int64_t repo_id)
 {
-    return sql_repeat(t, DELETE_FIRST("group_id"), "i", repo_id) ||
-           sql_repeat(t, DELETE_FIRST("member_id"), "i", repo_id);
+    return sql_run_repeatedly(t, DELETE_FIRST("group_id"), repo_id) ||
+           sql_run_repeatedly(t, DELETE_FIRST("member_id"), repo_id);
 }

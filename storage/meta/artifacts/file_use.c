@@ -24,7 +24,7 @@ static struct file_dates dates_read(struct sql *q, int64_t repo_id, const char *
 {
     struct file_dates dates = { 0 };
 
-    sql_bind(q, "is", repo_id, path);
+    sql_with(q, repo_id, path);
     if (sql_row(q))
         dates = (struct file_dates){ .exists = true, .modified_ms = sql_int(q, 0), .used_ms = sql_int(q, 1) };
     sql_end(q);
@@ -64,11 +64,11 @@ void file_use_note(struct txn *t, int64_t repo_id, const char *path)
     struct file_dates dates = dates_read(sql_txn(t, SELECT_DATES), repo_id, path);
     if (!is_idle(dates, date_ms) && !package_has_marks(t, repo_id, path))
         return;
-    check(sql_do(t,
-                 "INSERT INTO download (repo_id, path, day, count, used_ms) VALUES (?1, ?2, ?3, 0, ?4) "
-                 "ON CONFLICT DO UPDATE SET day = max(day, ?3), used_ms = ?4",
-                 "isii", repo_id, path, date_ms / DAY_MS,
-                 date_ms > dates.used_ms ? date_ms : dates.used_ms + 1) == OK);
+    check(sql_run(t,
+                  "INSERT INTO download (repo_id, path, day, count, used_ms) VALUES (?1, ?2, ?3, 0, ?4) "
+                  "ON CONFLICT DO UPDATE SET day = max(day, ?3), used_ms = ?4",
+                  repo_id, path, date_ms / DAY_MS,
+                  date_ms > dates.used_ms ? date_ms : dates.used_ms + 1) == OK);
 }
 
 enum err file_use_check(struct txn *t, int64_t repo_id, const json_t *item, struct why *why)

@@ -24,7 +24,7 @@
 static enum err label_read(struct sql *q, struct arena *a, int64_t repo_id, const char *path,
                            struct import_label *ret)
 {
-    sql_bind(q, "is", repo_id, path);
+    sql_with(q, repo_id, path);
     bool found = sql_row(q);
     if (found) {
         *ret = (struct import_label){ .name = sql_str(q, 0, a),
@@ -63,21 +63,12 @@ static bool label_find(struct txn *t, int64_t repo_id, const char *path, struct 
     return txn_has(t, TABLE) && label_read(sql_txn(t, LABEL_OF_PATH), txn_arena(t), repo_id, path, ret) == OK;
 }
 
-static const char *bare_read(struct sql *q, struct arena *a, int64_t repo_id, const char *path, bool tree,
-                             const char *after)
-{
-    sql_bind(q, "isis", repo_id, path, (int64_t)tree, after);
-    const char *found = sql_row(q) ? sql_str(q, 0, a) : NULL;
-    sql_end(q);
-    return found;
-}
-
 const char *import_label_next_bare(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                                    bool tree, const char *after)
 {
     if (!import_labels_are_kept(r))
         return NULL;
-    return bare_read(sql_read(r, NEXT_BARE), a, repo_id, path, tree, after);
+    return sql_text(r, a, NEXT_BARE, repo_id, path, tree, after);
 }
 
 /* --- writing --- */
@@ -85,12 +76,13 @@ const char *import_label_next_bare(struct meta_reader *r, struct arena *a, int64
 /* Without a file, `ret` gets the name and version that the path suggests. */
 static bool file_find(struct txn *t, int64_t repo_id, const char *path, struct artifact_row *ret)
 {
-    struct sql *q = sql_txn(t, "SELECT ifnull(name, ''), ifnull(version, ''), a.size, doc IS NULL, "
-                               "sha256, sha1, md5, sha512 FROM artifact a JOIN blob b ON b.id = a.blob_id "
-                               "WHERE repo_id = ? AND path = ?");
+    struct sql *q = sql_query(t,
+                              "SELECT ifnull(name, ''), ifnull(version, ''), a.size, doc IS NULL, "
+                              "sha256, sha1, md5, sha512 FROM artifact a JOIN blob b ON b.id = a.blob_id "
+                              "WHERE repo_id = ? AND path = ?",
+                              repo_id, path);
 
     *ret = (struct artifact_row){ 0 };
-    sql_bind(q, "is", repo_id, path);
     bool found = sql_row(q);
     if (found) {
         ret->name = sql_str(q, 0, txn_arena(t));
@@ -124,7 +116,7 @@ static bool label_describes(const struct import_label *label, const struct artif
 
 static void label_delete(struct txn *t, int64_t repo_id, const char *path)
 {
-    check(sql_do(t, "DELETE FROM import_label WHERE repo_id = ? AND path = ?", "is", repo_id, path) == OK);
+    check(sql_run(t, "DELETE FROM import_label WHERE repo_id = ? AND path = ?", repo_id, path) == OK);
 }
 
 static void label_insert(struct txn *t, int64_t repo_id, const char *path, int64_t doc,
@@ -135,13 +127,13 @@ static void label_insert(struct txn *t, int64_t repo_id, const char *path, int64
     const void *sha1 = d->kinds & DIGEST_SHA1 ? d->sha1 : NULL;
     const void *md5 = d->kinds & DIGEST_MD5 ? d->md5 : NULL;
 
-    check(sql_do(t,
-                 "INSERT INTO import_label (repo_id, path, doc, name, version, owner, created_ms, "
-                 "released_ms, metadata_only, size, sha256, sha1, md5) "
-                 "VALUES (?, ?, nullif(?, 0), ?, ?, ?, ?, nullif(?, -1), ?, ?, ?, ?, ?)",
-                 "isisssiiiibbb", repo_id, path, doc, label->name, label->version, label->owner,
-                 label->created_ms, label->released_ms, (int64_t)label->metadata_only, label->size, sha256,
-                 sizeof d->sha256, sha1, sizeof d->sha1, md5, sizeof d->md5) == OK);
+    check(sql_run(t,
+                  "INSERT INTO import_label (repo_id, path, doc, name, version, owner, created_ms, "
+                  "released_ms, metadata_only, size, sha256, sha1, md5) "
+                  "VALUES (?, ?, nullif(?, 0), ?, ?, ?, ?, nullif(?, -1), ?, ?, ?, ?, ?)",
+                  repo_id, path, doc, label->name, label->version, label->owner, label->created_ms,
+                  label->released_ms, label->metadata_only, label->size, sql_bytes(sha256, sizeof d->sha256),
+                  sql_bytes(sha1, sizeof d->sha1), sql_bytes(md5, sizeof d->md5)) == OK);
 }
 
 bool import_label_write(struct txn *t, int64_t repo_id, const char *path, struct import_label label)
@@ -208,20 +200,20 @@ bool import_label_delete_bare(struct txn *t, int64_t repo_id, const char *path, 
 {
     if (!txn_has(t, TABLE))
         return false;
-    const char *found = bare_read(sql_txn(t, NEXT_BARE), txn_arena(t), repo_id, path, tree, "");
+    const char *found = sql_text(t, txn_arena(t), NEXT_BARE, repo_id, path, tree, "");
     if (!found)
         return false;
     label_delete(t, repo_id, found);
     /* Otherwise the same import would count as done. */
-    check(sql_do(t, "DELETE FROM import_session WHERE repo_id = ? AND path = ? AND metadata_only", "is",
-                 repo_id, found) == OK);
+    check(sql_run(t, "DELETE FROM import_session WHERE repo_id = ? AND path = ? AND metadata_only", repo_id,
+                  found) == OK);
     return true;
 }
 
 bool import_labels_forget(struct txn *t, int64_t repo_id)
 {
-    return sql_repeat(t,
-                      "DELETE FROM import_label WHERE repo_id = ?1 "
-                      "AND path = (SELECT path FROM import_label WHERE repo_id = ?1)",
-                      "i", repo_id);
+    return sql_run_repeatedly(t,
+                              "DELETE FROM import_label WHERE repo_id = ?1 "
+                              "AND path = (SELECT path FROM import_label WHERE repo_id = ?1)",
+                              repo_id);
 }

@@ -36,23 +36,23 @@ enum err op_folder_make(struct txn *t, const json_t *args, json_t **ret_result, 
 
     if (e != OK)
         return e;
-    sql_repeat(t,
-               "DELETE FROM made_folder WHERE (repo_id, path) = "
-               "(SELECT repo_id, path FROM made_folder WHERE made_ms < ?)",
-               "i", (int64_t)(txn_now(t) - KEPT_MS));
-    check(sql_do(t,
-                 "INSERT INTO made_folder (repo_id, path, made_ms) SELECT ?1, '/' || ?2 || '/', ?3 "
-                 "WHERE NOT EXISTS (SELECT 1 FROM artifact WHERE repo_id = ?1 AND path = ?2) "
-                 "ON CONFLICT DO UPDATE SET made_ms = ?3",
-                 "isi", arg_int(args, "repo_id", 0), path, txn_now(t)) == OK);
+    sql_run_repeatedly(t,
+                       "DELETE FROM made_folder WHERE (repo_id, path) = "
+                       "(SELECT repo_id, path FROM made_folder WHERE made_ms < ?)",
+                       txn_now(t) - KEPT_MS);
+    check(sql_run(t,
+                  "INSERT INTO made_folder (repo_id, path, made_ms) SELECT ?1, '/' || ?2 || '/', ?3 "
+                  "WHERE NOT EXISTS (SELECT 1 FROM artifact WHERE repo_id = ?1 AND path = ?2) "
+                  "ON CONFLICT DO UPDATE SET made_ms = ?3",
+                  arg_int(args, "repo_id", 0), path, txn_now(t)) == OK);
     return sql_changes(t) ? OK
                           : fail(why, ERR_CONFLICT, "'%.200s' is a file, so it cannot be a folder", path);
 }
 
 enum err op_folder_forget(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    return sql_do(t,
-                  "DELETE FROM made_folder WHERE repo_id = ?1 AND path IN (SELECT path FROM made_folder "
-                  "WHERE " AT_OR_BELOW " LIMIT 1000)",
-                  "is", arg_int(args, "repo_id", 0), arg_text(args, "path"));
+    return sql_run(t,
+                   "DELETE FROM made_folder WHERE repo_id = ?1 AND path IN (SELECT path FROM made_folder "
+                   "WHERE " AT_OR_BELOW " LIMIT 1000)",
+                   arg_int(args, "repo_id", 0), arg_text(args, "path"));
 }

@@ -85,9 +85,9 @@ struct manifest_facts manifest_facts_get(struct meta_reader *r, struct arena *a,
 void manifest_kind_set(struct txn *t, int64_t repo_id, const char *path, const char *kind)
 {
     if (kind && txn_has(t, KINDS_SCHEMA))
-        check(sql_do(t,
-                     "UPDATE artifact SET manifest_kind = ?3 WHERE manifest_kind IS NOT ?3 AND " MANIFEST_ROW,
-                     "iss", repo_id, path, kind) == OK);
+        check(sql_run(
+                  t, "UPDATE artifact SET manifest_kind = ?3 WHERE manifest_kind IS NOT ?3 AND " MANIFEST_ROW,
+                  repo_id, path, kind) == OK);
 }
 
 const char *manifest_kind_get(struct txn *t, int64_t repo_id, const char *path)

@@ -55,11 +55,11 @@ void origin_write(struct txn *t, int64_t repo_id, const char *path, struct file_
     int64_t ms = origin.ms < txn_now(t) ? origin.ms : 0;
 
     if (txn_has(t, ORIGIN_SCHEMA))
-        check(sql_do(t,
-                     "UPDATE artifact SET origin = ?1, origin_ms = nullif(?2, 0), "
-                     "created_ms = iif(?2 > 0, ?2, created_ms) "
-                     "WHERE repo_id = ?3 AND path = ?4 AND ifnull(origin, ?1) IS NOT NULL",
-                     "siis", origin.from, ms, repo_id, path) == OK);
+        check(sql_run(t,
+                      "UPDATE artifact SET origin = ?1, origin_ms = nullif(?2, 0), "
+                      "created_ms = iif(?2 > 0, ?2, created_ms) "
+                      "WHERE repo_id = ?3 AND path = ?4 AND ifnull(origin, ?1) IS NOT NULL",
+                      origin.from, ms, repo_id, path) == OK);
     if (ms > 0)
         package_date_changed(t, repo_id, path);
 }
@@ -104,8 +104,8 @@ bool origin_dates_add(struct txn *t, const json_t *commit)
 
 void file_date_set(struct txn *t, int64_t repo_id, const char *path, int64_t created_ms)
 {
-    check(sql_do(t, "UPDATE artifact SET created_ms = ? WHERE repo_id = ? AND path = ?", "iis", created_ms,
-                 repo_id, path) == OK);
+    check(sql_run(t, "UPDATE artifact SET created_ms = ? WHERE repo_id = ? AND path = ?", created_ms, repo_id,
+                  path) == OK);
     package_date_changed(t, repo_id, path);
 }
 
@@ -113,18 +113,18 @@ enum err file_authorship_copy(struct txn *t, int64_t from_repo_id, const char *f
                               const char *path)
 {
     enum err e =
-        sql_do(t,
-               "UPDATE artifact SET (owner, created_ms) = (SELECT owner, created_ms FROM artifact "
-               "WHERE repo_id = ?1 AND path = ?2) WHERE repo_id = ?3 AND path = ?4 AND modified_ms >= ?5",
-               "isisi", from_repo_id, from_path, repo_id, path, txn_date(t));
+        sql_run(t,
+                "UPDATE artifact SET (owner, created_ms) = (SELECT owner, created_ms FROM artifact "
+                "WHERE repo_id = ?1 AND path = ?2) WHERE repo_id = ?3 AND path = ?4 AND modified_ms >= ?5",
+                from_repo_id, from_path, repo_id, path, txn_date(t));
 
     /* Older releases would take the copy for an import. */
     if (e == OK && meta_reader_schema(txn_reader(t)) >= V0_8 &&
         import_is_undated(txn_reader(t), from_repo_id, from_path))
-        e = sql_do(t,
-                   "UPDATE artifact SET origin = '' "
-                   "WHERE repo_id = ? AND path = ? AND modified_ms >= ? AND origin IS NULL",
-                   "isi", repo_id, path, txn_date(t));
+        e = sql_run(t,
+                    "UPDATE artifact SET origin = '' "
+                    "WHERE repo_id = ? AND path = ? AND modified_ms >= ? AND origin IS NULL",
+                    repo_id, path, txn_date(t));
     package_date_changed(t, repo_id, path);
     return e;
 }

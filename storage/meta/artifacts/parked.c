@@ -86,7 +86,7 @@ bool parked_next(struct meta_reader *r, struct arena *a, const char *after, stru
 
 static bool has_room(struct txn *t, size_t size)
 {
-    struct sql *q = sql_txn(t, "SELECT count(*), coalesce(sum(size), 0) FROM parked_piece");
+    struct sql *q = sql_query(t, "SELECT count(*), coalesce(sum(size), 0) FROM parked_piece");
     bool fits =
         sql_row(q) && sql_int(q, 0) < PARKED_PIECES_MAX && (size_t)sql_int(q, 1) + size <= PARKED_BYTES_MAX;
 
@@ -109,8 +109,8 @@ enum err op_object_park(struct txn *t, const json_t *args, json_t **ret_result, 
                     "the bucket is full, and the database has no room for more index changes. Raise the "
                     "bucket's quota, or try again once deleted objects have been collected (after "
                     "meta.gc.grace and the continuous backup period)");
-    return sql_do(t, "INSERT OR IGNORE INTO parked_piece (key, position, size, data) VALUES (?, ?, ?, ?)",
-                  "siib", key, arg_int(args, "position", 0), (int64_t)size, data, size);
+    return sql_run(t, "INSERT OR IGNORE INTO parked_piece (key, position, size, data) VALUES (?, ?, ?, ?)",
+                   key, arg_int(args, "position", 0), size, sql_bytes(data, size));
 }
 
 /* The first piece is deleted first, so readers never take the rest for the object. */
@@ -120,10 +120,10 @@ enum err op_object_unpark(struct txn *t, const json_t *args, json_t **ret_result
 
     if (!key)
         return fail(why, ERR_BAD_REQUEST, "object.unpark: no key");
-    check(sql_do(t,
-                 "DELETE FROM parked_piece WHERE key = ?1 AND position IN "
-                 "(SELECT position FROM parked_piece WHERE key = ?1 ORDER BY position LIMIT ?2)",
-                 "si", key, (int64_t)PIECES_PER_DELETION) == OK);
+    check(sql_run(t,
+                  "DELETE FROM parked_piece WHERE key = ?1 AND position IN "
+                  "(SELECT position FROM parked_piece WHERE key = ?1 ORDER BY position LIMIT ?2)",
+                  key, PIECES_PER_DELETION) == OK);
     *ret_result = json_pack("{s:b}", "more", sql_exists(t, "SELECT 1 FROM parked_piece WHERE key = ?", key));
     return OK;
 }

@@ -17,23 +17,23 @@ static int64_t expired_before_ms(struct txn *t)
 static void claim_add(struct txn *t, int64_t repo_id, const char *path)
 {
     check(
-        sql_do(t,
-               "INSERT INTO part_claim (repo_id, path, pushes, claimed_ms, is_visible) "
-               "SELECT repo_id, path, 1, ?3, doc IS NOT NULL FROM artifact WHERE repo_id = ?1 AND path = ?2 "
-               "ON CONFLICT DO UPDATE SET pushes = iif(claimed_ms < ?4, 1, pushes + 1), claimed_ms = ?3",
-               "isii", repo_id, path, txn_date(t), expired_before_ms(t)) == OK);
-    check(sql_do(t,
-                 "DELETE FROM part_claim WHERE (repo_id, path) IN "
-                 "(SELECT repo_id, path FROM part_claim WHERE claimed_ms < ? LIMIT 2)",
-                 "i", expired_before_ms(t)) == OK);
+        sql_run(t,
+                "INSERT INTO part_claim (repo_id, path, pushes, claimed_ms, is_visible) "
+                "SELECT repo_id, path, 1, ?3, doc IS NOT NULL FROM artifact WHERE repo_id = ?1 AND path = ?2 "
+                "ON CONFLICT DO UPDATE SET pushes = iif(claimed_ms < ?4, 1, pushes + 1), claimed_ms = ?3",
+                repo_id, path, txn_date(t), expired_before_ms(t)) == OK);
+    check(sql_run(t,
+                  "DELETE FROM part_claim WHERE (repo_id, path) IN "
+                  "(SELECT repo_id, path FROM part_claim WHERE claimed_ms < ? LIMIT 2)",
+                  expired_before_ms(t)) == OK);
 }
 
 static void claim_end(struct txn *t, int64_t repo_id, const char *path)
 {
-    check(sql_do(t, "DELETE FROM part_claim WHERE repo_id = ? AND path = ? AND pushes = 1", "is", repo_id,
-                 path) == OK);
-    check(sql_do(t, "UPDATE part_claim SET pushes = pushes - 1 WHERE repo_id = ? AND path = ?", "is", repo_id,
-                 path) == OK);
+    check(sql_run(t, "DELETE FROM part_claim WHERE repo_id = ? AND path = ? AND pushes = 1", repo_id, path) ==
+          OK);
+    check(sql_run(t, "UPDATE part_claim SET pushes = pushes - 1 WHERE repo_id = ? AND path = ?", repo_id,
+                  path) == OK);
 }
 
 void part_claims_apply(struct txn *t, int64_t repo_id, const json_t *claims)
@@ -70,5 +70,5 @@ bool part_is_claimed(struct txn *t, int64_t repo_id, const char *path)
 void part_claims_drop(struct txn *t, int64_t repo_id, const char *path)
 {
     if (strstr(path, "/_") && txn_has(t, "part_claim"))
-        check(sql_do(t, "DELETE FROM part_claim WHERE repo_id = ? AND path = ?", "is", repo_id, path) == OK);
+        check(sql_run(t, "DELETE FROM part_claim WHERE repo_id = ? AND path = ?", repo_id, path) == OK);
 }

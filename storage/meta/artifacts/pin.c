@@ -43,7 +43,7 @@ static bool policy_load(int64_t repo_id, struct pin_policy *ret)
     struct sql *q = query(ret, POLICY_SQL);
     struct arena *a = ret->arena;
 
-    sql_bind(q, "i", repo_id);
+    sql_with(q, repo_id);
     if (sql_row(q)) {
         const char *policy = sql_str(q, 2, a);
         ret->repo = sql_str(q, 0, a);
@@ -131,14 +131,14 @@ static void pin_write(struct txn *t, const struct pin_policy *policy, const stru
 
     if (policy->allows_reuse)
         return;
-    check(sql_do(t,
-                 "INSERT INTO pin (repo_id, path, package, version, version_pattern, sha256, is_promoted) "
-                 "VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE SET package = excluded.package, "
-                 "version = excluded.version, version_pattern = excluded.version_pattern, "
-                 "sha256 = excluded.sha256, is_promoted = max(is_promoted, excluded.is_promoted)",
-                 "issssbi", file->repo_id, file->path, package_key(a, policy->type, file->name),
-                 file->version, version_pattern(a, policy->rules, file->version), (const void *)file->sha256,
-                 (size_t)32, (int64_t)is_promoted) == OK);
+    check(sql_run(t,
+                  "INSERT INTO pin (repo_id, path, package, version, version_pattern, sha256, is_promoted) "
+                  "VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE SET package = excluded.package, "
+                  "version = excluded.version, version_pattern = excluded.version_pattern, "
+                  "sha256 = excluded.sha256, is_promoted = max(is_promoted, excluded.is_promoted)",
+                  file->repo_id, file->path, package_key(a, policy->type, file->name), file->version,
+                  version_pattern(a, policy->rules, file->version), sql_bytes(file->sha256, 32),
+                  is_promoted) == OK);
 }
 
 /* False: the file is missing or hidden. */
@@ -245,7 +245,7 @@ static struct holder other_spelling_find(const struct pin_policy *policy, const 
                       "AND version GLOB ?3) found CROSS JOIN artifact a ON a.repo_id = ?1 "
                       "AND a.path = found.path AND a.name = ?2 CROSS JOIN blob b ON b.id = a.blob_id");
 
-    sql_bind(q, "iss", file->repo_id, file->name, pattern);
+    sql_with(q, file->repo_id, file->name, pattern);
     return holder_find(policy, file, q);
 }
 
@@ -259,8 +259,8 @@ static struct holder pin_find(const struct pin_policy *policy, const struct writ
                                   "WHERE repo_id = ?1 AND package = ?3 AND version_pattern = ?4 "
                                   "AND (is_promoted OR ?5)");
 
-    sql_bind(q, "isssi", file->repo_id, file->path, package_key(policy->arena, policy->type, file->name),
-             pattern, (int64_t)policy->promises);
+    sql_with(q, file->repo_id, file->path, package_key(policy->arena, policy->type, file->name), pattern,
+             policy->promises);
     return holder_find(policy, file, q);
 }
 
@@ -364,16 +364,18 @@ static struct sql *named_pins(struct txn *t, const struct pin_policy *policy, co
     struct sql *q = NULL;
 
     if (path && !package && !version) {
-        q = sql_txn(t, "SELECT path, version FROM pin WHERE repo_id = ?1 AND path = ?2 UNION ALL "
-                       "SELECT path, version FROM pin WHERE repo_id = ?1 "
-                       "AND path > ?2 || '/' AND path < ?2 || '0'");
-        sql_bind(q, "is", repo_id, path); /* '0' is the byte after '/' */
+        /* '0' is the byte after '/'. */
+        q = sql_query(t,
+                      "SELECT path, version FROM pin WHERE repo_id = ?1 AND path = ?2 UNION ALL "
+                      "SELECT path, version FROM pin WHERE repo_id = ?1 "
+                      "AND path > ?2 || '/' AND path < ?2 || '0'",
+                      repo_id, path);
     } else if (!path && package && version && strchr(package, '*')) {
         q = sql_txn(t, "SELECT path, version FROM pin INDEXED BY pin_by_version WHERE repo_id = ?1 "
                        "AND package >= ?2 AND package < ?2 || char(1114111) "
                        "AND package GLOB ?3 AND version = ?4");
         package = package_key(a, policy->type, package);
-        sql_bind(q, "isss", repo_id, arena_strndup(a, package, strcspn(package, "*?[")), package, version);
+        sql_with(q, repo_id, arena_strndup(a, package, strcspn(package, "*?[")), package, version);
     } else if (!path && package && version) {
         package = package_key(a, policy->type, package);
         q = sql_query(t,
@@ -398,7 +400,7 @@ enum err op_pin_free(struct txn *t, const json_t *args, json_t **ret_result, str
     bool more = freed_pin_next(t, &policy, q, version);
     while (more && (files == 0 || !txn_spent(t))) {
         const char *path = sql_str(q, 0, txn_arena(t));
-        check(sql_do(t, "DELETE FROM pin WHERE repo_id = ? AND path = ?", "is", repo_id, path) == OK);
+        check(sql_run(t, "DELETE FROM pin WHERE repo_id = ? AND path = ?", repo_id, path) == OK);
         files++;
         more = freed_pin_next(t, &policy, q, version);
     }
@@ -414,7 +416,7 @@ enum err op_pin_free(struct txn *t, const json_t *args, json_t **ret_result, str
 
 bool pins_forget(struct txn *t, int64_t repo_id)
 {
-    return sql_repeat(
-        t, "DELETE FROM pin WHERE repo_id = ?1 AND path = (SELECT path FROM pin WHERE repo_id = ?1)", "i",
+    return sql_run_repeatedly(
+        t, "DELETE FROM pin WHERE repo_id = ?1 AND path = (SELECT path FROM pin WHERE repo_id = ?1)",
         repo_id);
 }

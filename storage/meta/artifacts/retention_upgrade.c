@@ -31,13 +31,13 @@ void retention_patterns_note(struct txn *t, int64_t repo_id, const json_t *old_r
     if (!txn_has(t, PATTERNS_SCHEMA))
         return;
     check(
-        sql_do(
+        sql_run(
             t,
             "UPDATE retention SET tag_patterns = (SELECT json_group_array(n.value ->> 'match') "
             "FROM json_each(?3) n WHERE n.value ->> 'match' IN (SELECT value FROM json_each(tag_patterns)) "
             "OR NOT EXISTS (SELECT 1 FROM json_each(?2) o WHERE o.value ->> 'match' = n.value ->> 'match')) "
             "WHERE repo_id = ?1",
-            "iss", repo_id, json_is_array(old_rules) ? json_text(a, json_deep_copy(old_rules)) : "[]",
+            repo_id, json_is_array(old_rules) ? json_text(a, json_deep_copy(old_rules)) : "[]",
             json_text(a, json_deep_copy(rules))) == OK);
 }
 
@@ -99,6 +99,5 @@ void retention_dated_rules_note(struct txn *t, int64_t repo_id, const json_t *ol
         if (!rules_contain(old_rules, rule) || was_saved_since_upgrade(txn_reader(t), a, repo_id, rule))
             json_array_append(dated, rule);
     /* Older schemas lack the column. */
-    (void)sql_do(t, "UPDATE retention SET dated_rules = ? WHERE repo_id = ?", "si", json_text(a, dated),
-                 repo_id);
+    (void)sql_run(t, "UPDATE retention SET dated_rules = ? WHERE repo_id = ?", json_text(a, dated), repo_id);
 }

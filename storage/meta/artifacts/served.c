@@ -19,7 +19,7 @@ static struct served_entries entries_read(struct sql *q, struct arena *a, int64_
 {
     struct served_entries all = { 0 };
 
-    sql_bind(q, "isi", repo_id, subject, (int64_t)ENTRIES_MAX);
+    sql_with(q, repo_id, subject, ENTRIES_MAX);
     while (sql_row(q)) {
         struct served_entry entry = { .package = sql_str(q, 0, a),
                                       .version = sql_str(q, 1, a),
@@ -71,8 +71,7 @@ bool served_entry_exists(struct meta_reader *r, int64_t repo_id, const char *pat
 void served_entry_delete(struct txn *t, int64_t repo_id, const char *path)
 {
     if (txn_has(t, "served_entry"))
-        check(sql_do(t, "DELETE FROM served_entry WHERE repo_id = ? AND path = ?", "is", repo_id, path) ==
-              OK);
+        check(sql_run(t, "DELETE FROM served_entry WHERE repo_id = ? AND path = ?", repo_id, path) == OK);
 }
 
 void served_entry_put(struct txn *t, int64_t repo_id, const char *path, const json_t *served)
@@ -82,8 +81,8 @@ void served_entry_put(struct txn *t, int64_t repo_id, const char *path, const js
     if (!scope || !entry || !txn_has(t, "served_entry"))
         return;
     served_entry_delete(t, repo_id, path);
-    check(sql_do(t, "INSERT INTO served_entry (repo_id, path, scope, entry) VALUES (?, ?, ?, ?)", "isss",
-                 repo_id, path, scope, entry) == OK);
+    check(sql_run(t, "INSERT INTO served_entry (repo_id, path, scope, entry) VALUES (?, ?, ?, ?)", repo_id,
+                  path, scope, entry) == OK);
 }
 
 enum err op_served_forget(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)

@@ -28,10 +28,11 @@ void manifest_row_prepare(struct txn *t, int64_t repo_id, const char *path)
 {
     if (!strstr(path, "/_manifests/") || !txn_has(t, SERVED_SCHEMA))
         return;
-    check(sql_do(t,
-                 "INSERT OR IGNORE INTO upstream (repo_id, path, remote, released_ms, checked_ms, served_ms) "
-                 "VALUES (?, ?, '', 0, 0, 0)",
-                 "is", repo_id, path) == OK);
+    check(
+        sql_run(t,
+                "INSERT OR IGNORE INTO upstream (repo_id, path, remote, released_ms, checked_ms, served_ms) "
+                "VALUES (?, ?, '', 0, 0, 0)",
+                repo_id, path) == OK);
 }
 
 enum err op_manifest_served(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -40,6 +41,6 @@ enum err op_manifest_served(struct txn *t, const json_t *args, json_t **ret_resu
 
     if (!path)
         return fail(why, ERR_BAD_REQUEST, "manifest.served: bad arguments");
-    return sql_do(t, "UPDATE upstream SET served_ms = ? WHERE repo_id = ? AND path = ? AND served_ms = 0",
-                  "iis", txn_now(t), arg_int(args, "repo_id", 0), path);
+    return sql_run(t, "UPDATE upstream SET served_ms = ? WHERE repo_id = ? AND path = ? AND served_ms = 0",
+                   txn_now(t), arg_int(args, "repo_id", 0), path);
 }

@@ -35,11 +35,12 @@ const char **site_companions(struct meta_reader *r, struct arena *a, int64_t rep
     const char *file = site_described_file(a, type, path), **paths = NULL;
     unsigned count = 0;
     /* Endings begin with a letter, which leaves out "tool.1.2.3" and the like. */
-    struct sql *q = sql_read(r, "SELECT path FROM artifact WHERE repo_id = ?1 AND path = ?2 UNION ALL "
-                                "SELECT path FROM artifact WHERE repo_id = ?1 AND path > ?2 || '.a' "
-                                "AND path < ?2 || '.{' LIMIT ?3");
+    struct sql *q = sql_query(r,
+                              "SELECT path FROM artifact WHERE repo_id = ?1 AND path = ?2 UNION ALL "
+                              "SELECT path FROM artifact WHERE repo_id = ?1 AND path > ?2 || '.a' "
+                              "AND path < ?2 || '.{' LIMIT ?3",
+                              repo_id, file, COMPANION_CANDIDATES_MAX);
 
-    sql_bind(q, "isi", repo_id, file, (int64_t)COMPANION_CANDIDATES_MAX);
     while (sql_row(q)) {
         const char *other = sql_str(q, 0, a);
         if (strcmp(other, path) == 0 || strcmp(site_described_file(a, type, other), file) != 0)
@@ -141,19 +142,15 @@ static int64_t date_of(struct upstream_row row)
 static void dates_set(struct txn *t, const struct site_change *c, const char *path, int64_t released_ms,
                       int64_t seen_ms)
 {
-    check(!sql_do(t, "UPDATE upstream SET released_ms = ?, seen_ms = ? WHERE repo_id = ? AND path = ?",
-                  "iiis", released_ms, seen_ms, c->repo_id, path));
+    check(!sql_run(t, "UPDATE upstream SET released_ms = ?, seen_ms = ? WHERE repo_id = ? AND path = ?",
+                   released_ms, seen_ms, c->repo_id, path));
 }
 
 /* A copy from before 0.8.0 was first seen, at the latest, when it was stored. */
 static int64_t stored_ms(struct txn *t, const struct site_change *c)
 {
-    struct sql *q = sql_txn(t, "SELECT modified_ms FROM artifact WHERE repo_id = ? AND path = ?");
-
-    sql_bind(q, "is", c->repo_id, c->path);
-    int64_t modified_ms = sql_row(q) ? sql_int(q, 0) : 0;
-    sql_end(q);
-    return modified_ms;
+    return sql_number(t, "SELECT modified_ms FROM artifact WHERE repo_id = ? AND path = ?", c->repo_id,
+                      c->path);
 }
 
 /* Upstream has deleted the copy's content during its cooldown. */
@@ -173,9 +170,9 @@ static void edition_keep(struct txn *t, struct site_change *c, const char *diges
 
     copy_duplicate(t, c->repo_id, c->path, path);
     dates_set(t, c, path, c->before.released_ms, c->before.seen_ms);
-    check(!sql_do(
+    check(!sql_run(
         t, "UPDATE upstream SET link = ?, accept = ?, last_modified = ? WHERE repo_id = ? AND path = ?",
-        "sssis", c->before.link, c->before.accept, c->before.last_modified, c->repo_id, path));
+        c->before.link, c->before.accept, c->before.last_modified, c->repo_id, path));
     memmove(c->former.list + 1, c->former.list, c->former.count++ * sizeof *c->former.list);
     c->former.list[0] = arena_strndup(txn_arena(t), digest, EDITION_DIGITS);
 }
@@ -234,10 +231,10 @@ static void editions_trim(struct txn *t, const struct site_change *c, const char
             continue;
         }
         (void)path_delete(t, c->repo_id, path, NULL); /* It may have been evicted. */
-        check(!sql_do(t, "DELETE FROM upstream WHERE repo_id = ? AND path = ?", "is", c->repo_id, path));
+        check(!sql_run(t, "DELETE FROM upstream WHERE repo_id = ? AND path = ?", c->repo_id, path));
     }
-    check(!sql_do(t, "UPDATE upstream SET former_targets = ? WHERE repo_id = ? AND path = ?", "sis",
-                  kept.length ? kept.text : NULL, c->repo_id, c->path));
+    check(!sql_run(t, "UPDATE upstream SET former_targets = ? WHERE repo_id = ? AND path = ?",
+                   kept.length ? kept.text : NULL, c->repo_id, c->path));
 }
 
 /* A companion whose bytes were replaced since the copy's last check belongs to the same release as the new
@@ -267,9 +264,8 @@ void site_change_end(struct txn *t, const json_t *args, const struct site_change
 {
     const json_t *site = json_object_get(args, "site");
 
-    check(!sql_do(t, "UPDATE upstream SET link = ?, accept = ?, seen_ms = ? WHERE repo_id = ? AND path = ?",
-                  "ssiis", arg_text(site, "link"), arg_text(site, "accept"), txn_now(t), c->repo_id,
-                  c->path));
+    check(!sql_run(t, "UPDATE upstream SET link = ?, accept = ?, seen_ms = ? WHERE repo_id = ? AND path = ?",
+                   arg_text(site, "link"), arg_text(site, "accept"), txn_now(t), c->repo_id, c->path));
     if (!c->has_new_bytes) { /* Mirrors renew the dates of unchanged files. */
         dates_set(t, c, c->path, c->before.released_ms, c->before.seen_ms);
         return;
@@ -280,6 +276,6 @@ void site_change_end(struct txn *t, const json_t *args, const struct site_change
     if (c->had_copy && c->rule.enabled)
         companions_date(t, c, companions);
     for (; *companions; companions++)
-        check(!sql_do(t, "UPDATE upstream SET outdated_ms = ? WHERE repo_id = ? AND path = ?", "iis",
-                      txn_now(t), c->repo_id, *companions));
+        check(!sql_run(t, "UPDATE upstream SET outdated_ms = ? WHERE repo_id = ? AND path = ?", txn_now(t),
+                       c->repo_id, *companions));
 }

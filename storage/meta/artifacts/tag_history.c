@@ -72,12 +72,11 @@ static void oldest_expire(struct txn *t)
     int64_t id = sql_int(q, 0), repo_id = sql_int(q, 1);
     const char *manifest = image_reference_path(a, sql_str(q, 2, a), sql_str(q, 3, a));
     sql_end(q);
-    check(sql_do(t,
-                 "DELETE FROM tag_change WHERE id = ? AND "
-                 "NOT EXISTS (SELECT 1 FROM artifact WHERE repo_id = ? AND path = ?)",
-                 "iis", id, repo_id, manifest) == OK);
-    check(sql_do(t, "UPDATE tag_change SET expires_ms = ? WHERE id = ?", "ii", txn_date(t) + KEPT_MS, id) ==
-          OK);
+    check(sql_run(t,
+                  "DELETE FROM tag_change WHERE id = ? AND "
+                  "NOT EXISTS (SELECT 1 FROM artifact WHERE repo_id = ? AND path = ?)",
+                  id, repo_id, manifest) == OK);
+    check(sql_run(t, "UPDATE tag_change SET expires_ms = ? WHERE id = ?", txn_date(t) + KEPT_MS, id) == OK);
 }
 
 /* NULL: there is no such file. */
@@ -109,11 +108,11 @@ void tag_history_add(struct txn *t, int64_t repo_id, const char *path, const uns
         new_digest = arena_printf(a, "sha256:%s", hex);
     }
     const char *old_digest = present_digest(t, repo_id, path);
-    check(sql_do(t,
-                 "INSERT INTO tag_change (id, repo_id, package, tag, time_ms, actor, action, old_digest, "
-                 "new_digest, expires_ms) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                 "iississssi", counter_next(t, "tag_change"), repo_id, tag.package, tag.version, txn_now(t),
-                 audit_actor(t), action, old_digest, new_digest, txn_date(t) + KEPT_MS) == OK);
+    check(sql_run(t,
+                  "INSERT INTO tag_change (id, repo_id, package, tag, time_ms, actor, action, old_digest, "
+                  "new_digest, expires_ms) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                  counter_next(t, "tag_change"), repo_id, tag.package, tag.version, txn_now(t),
+                  audit_actor(t), action, old_digest, new_digest, txn_date(t) + KEPT_MS) == OK);
     audit_append_file(t, sha256 ? "tag.set" : "tag.delete", repo_id, path, state_json(a, old_digest),
                       state_json(a, new_digest));
     for (int i = 0; i < EXPIRED_AT_ONCE; i++)
@@ -126,15 +125,15 @@ void tag_history_set_source(struct txn *t, int64_t repo_id, const char *path, in
 
     if (tag.is_tag && txn_has(t, "tag_change"))
         check(
-            sql_do(t,
-                   "UPDATE tag_change SET action = 'promote', source_repo_id = ? WHERE time_ms = ? AND id = "
-                   "(SELECT max(id) FROM tag_change WHERE repo_id = ? AND package = ? AND tag = ?)",
-                   "iiiss", source_repo_id, txn_now(t), repo_id, tag.package, tag.version) == OK);
+            sql_run(t,
+                    "UPDATE tag_change SET action = 'promote', source_repo_id = ? WHERE time_ms = ? AND id = "
+                    "(SELECT max(id) FROM tag_change WHERE repo_id = ? AND package = ? AND tag = ?)",
+                    source_repo_id, txn_now(t), repo_id, tag.package, tag.version) == OK);
 }
 
 bool tag_history_forget(struct txn *t, int64_t repo_id)
 {
     return txn_has(t, "tag_change") &&
-           sql_repeat(t, "DELETE FROM tag_change WHERE id = (SELECT id FROM tag_change WHERE repo_id = ?)",
-                      "i", repo_id);
+           sql_run_repeatedly(
+               t, "DELETE FROM tag_change WHERE id = (SELECT id FROM tag_change WHERE repo_id = ?)", repo_id);
 }

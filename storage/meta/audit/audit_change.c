@@ -186,12 +186,12 @@ static void change_insert(struct txn *t, const struct audit_row *row, int64_t po
 {
     const struct audit_change *c = &note->change;
 
-    check(sql_do(
+    check(sql_run(
               t,
               "INSERT INTO audit_change (seq, position, effect, resource, repository, package, version, tag, "
               "package_key, version_key) VALUES (?, ?, nullif(?, ?), nullif(?, ?), ?, ?, ?, ?, ?, ?)",
-              "iissssssssss", row->seq, position, c->effect, row->action, c->resource, row->resource,
-              c->repository, c->package, c->version, c->tag, note->keys.package, note->keys.version) == OK);
+              row->seq, position, c->effect, row->action, c->resource, row->resource, c->repository,
+              c->package, c->version, c->tag, note->keys.package, note->keys.version) == OK);
 }
 
 void audit_changes_write(struct txn *t, const struct audit_row *row, const struct audit_entry *entry)
@@ -229,8 +229,8 @@ void audit_changes_continue(struct txn *t, const struct audit_trace *trace)
 
 bool audit_changes_forget(struct txn *t, int64_t seq)
 {
-    return sql_repeat(t,
-                      "DELETE FROM audit_change WHERE seq = ?1 AND position = "
-                      "(SELECT max(position) FROM audit_change WHERE seq = ?1)",
-                      "i", seq);
+    return sql_run_repeatedly(t,
+                              "DELETE FROM audit_change WHERE seq = ?1 AND position = "
+                              "(SELECT max(position) FROM audit_change WHERE seq = ?1)",
+                              seq);
 }

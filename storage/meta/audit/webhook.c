@@ -76,7 +76,7 @@ static enum err id_find(struct txn *t, const json_t *args, int64_t *ret_id, stru
 /* A new webhook begins with the events after its creation. */
 static enum err row_add(struct txn *t, const char *name, int64_t *ret_id, struct why *why)
 {
-    struct sql *q = sql_txn(t, "SELECT count(*) FROM webhook");
+    struct sql *q = sql_query(t, "SELECT count(*) FROM webhook");
     bool full = sql_row(q) && sql_int(q, 0) >= WEBHOOKS_MAX;
 
     sql_end(q);
@@ -84,21 +84,21 @@ static enum err row_add(struct txn *t, const char *name, int64_t *ret_id, struct
         return fail(why, ERR_BAD_REQUEST, "the limit of %d webhooks has been reached; delete one first",
                     WEBHOOKS_MAX);
     *ret_id = counter_next(t, "webhook");
-    return sql_do(t,
-                  "INSERT INTO webhook (id, name, url, events, repositories, enabled, secret, position, "
-                  "created_ms) SELECT ?, ?, '', '[]', '[]', 0, '', ifnull(max(seq), 0), ? FROM audit",
-                  "isi", *ret_id, name, txn_now(t));
+    return sql_run(t,
+                   "INSERT INTO webhook (id, name, url, events, repositories, enabled, secret, position, "
+                   "created_ms) SELECT ?, ?, '', '[]', '[]', 0, '', ifnull(max(seq), 0), ? FROM audit",
+                   *ret_id, name, txn_now(t));
 }
 
 static void secret_set(struct txn *t, int64_t id, const char *secret, int64_t overlap_ms)
 {
     struct arena *a = txn_arena(t);
 
-    check(!sql_do(t,
-                  "UPDATE webhook SET old_secret = iif(?3 > 0, secret, ''), old_secret_until_ms = ?3, "
-                  "secret = ?2 WHERE id = ?1",
-                  "isi", id, seal(a, txn_seal_key(t), webhook_aad(a, id), secret, strlen(secret)),
-                  overlap_ms > 0 ? txn_now(t) + overlap_ms : 0));
+    check(!sql_run(t,
+                   "UPDATE webhook SET old_secret = iif(?3 > 0, secret, ''), old_secret_until_ms = ?3, "
+                   "secret = ?2 WHERE id = ?1",
+                   id, seal(a, txn_seal_key(t), webhook_aad(a, id), secret, strlen(secret)),
+                   overlap_ms > 0 ? txn_now(t) + overlap_ms : 0));
 }
 
 /* A change may have mended the receiver's address, so the pause after failures ends. */
@@ -127,15 +127,15 @@ enum err op_webhook_put(struct txn *t, const json_t *args, json_t **ret_result, 
     bool is_same_format = strcmp(format, sql_str(q, 2, NULL)) == 0;
     sql_end(q);
     if (!is_same_format)
-        check(sql_do(t, "UPDATE webhook SET format = ? WHERE id = ?", "si", format, id) == OK);
+        check(sql_run(t, "UPDATE webhook SET format = ? WHERE id = ?", format, id) == OK);
     if (created || !(is_same_secret || json_flag_at(args, "keep_secret")))
         secret_set(t, id, secret, 0);
     *ret_result = json_pack("{s:b, s:b}", "created", created, "resumed", was_paused);
-    return sql_do(t,
-                  "UPDATE webhook SET url = ?, events = ?, repositories = ?, enabled = ?, resume_ms = 0 "
-                  "WHERE id = ?",
-                  "sssii", url, json_text(a, json_incref(events)), json_text(a, json_incref(repositories)),
-                  (int64_t)json_is_true(json_object_get(args, "enabled")), id);
+    return sql_run(t,
+                   "UPDATE webhook SET url = ?, events = ?, repositories = ?, enabled = ?, resume_ms = 0 "
+                   "WHERE id = ?",
+                   url, json_text(a, json_incref(events)), json_text(a, json_incref(repositories)),
+                   (int64_t)json_is_true(json_object_get(args, "enabled")), id);
 }
 
 enum err op_webhook_secret(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -156,8 +156,8 @@ enum err op_webhook_delete(struct txn *t, const json_t *args, json_t **ret_resul
     int64_t id = 0;
     enum err e = id_find(t, args, &id, why);
 
-    e = e ? e : sql_do(t, "DELETE FROM webhook_delivery WHERE webhook_id = ?", "i", id);
-    return e ? e : sql_do(t, "DELETE FROM webhook WHERE id = ?", "i", id);
+    e = e ? e : sql_run(t, "DELETE FROM webhook_delivery WHERE webhook_id = ?", id);
+    return e ? e : sql_run(t, "DELETE FROM webhook WHERE id = ?", id);
 }
 
 enum err op_webhook_retry(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -167,21 +167,21 @@ enum err op_webhook_retry(struct txn *t, const json_t *args, json_t **ret_result
 
     if (e)
         return e;
-    check(!sql_do(t,
-                  "UPDATE webhook_delivery SET state = 'waiting', refusals = 0, next_ms = ? "
-                  "WHERE webhook_id = ? AND event = ?",
-                  "iii", txn_now(t), id, event));
+    check(!sql_run(t,
+                   "UPDATE webhook_delivery SET state = 'waiting', refusals = 0, next_ms = ? "
+                   "WHERE webhook_id = ? AND event = ?",
+                   txn_now(t), id, event));
     if (!sql_changes(t))
         return fail(why, ERR_NOT_FOUND, "event %lld is not among the recent deliveries", (long long)event);
-    return sql_do(t, "UPDATE webhook SET resume_ms = 0 WHERE id = ?", "i", id);
+    return sql_run(t, "UPDATE webhook SET resume_ms = 0 WHERE id = ?", id);
 }
 
 static void lists_replace(struct txn *t, const char *repo, const char *new_name)
 {
-    check(!sql_do(t,
-                  "UPDATE webhook SET repositories = (SELECT json_group_array(iif(value = ?1, ?2, value)) "
-                  "FROM json_each(repositories)) WHERE ?1 IN (SELECT value FROM json_each(repositories))",
-                  "ss", repo, new_name));
+    check(!sql_run(t,
+                   "UPDATE webhook SET repositories = (SELECT json_group_array(iif(value = ?1, ?2, value)) "
+                   "FROM json_each(repositories)) WHERE ?1 IN (SELECT value FROM json_each(repositories))",
+                   repo, new_name));
 }
 
 /* The next entry of the audit log is that of the deletion. */

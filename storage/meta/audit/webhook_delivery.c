@@ -28,12 +28,13 @@ unsigned webhook_deliveries(struct meta_reader *r, struct arena *a, int64_t id, 
                             unsigned limit, struct webhook_delivery **ret)
 {
     unsigned count = 0;
-    struct sql *q = sql_read(r, "SELECT event, type, state, attempts, status, message, last_ms, next_ms "
-                                "FROM webhook_delivery WHERE webhook_id = ?1 AND (?2 IS NULL OR state = ?2) "
-                                "ORDER BY event DESC LIMIT ?3");
+    struct sql *q = sql_query(r,
+                              "SELECT event, type, state, attempts, status, message, last_ms, next_ms "
+                              "FROM webhook_delivery WHERE webhook_id = ?1 AND (?2 IS NULL OR state = ?2) "
+                              "ORDER BY event DESC LIMIT ?3",
+                              id, state, limit);
 
     *ret = NULL;
-    sql_bind(q, "isi", id, state, (int64_t)limit);
     while (sql_row(q)) {
         *ret = arena_grow(a, *ret, count, sizeof **ret);
         (*ret)[count++] = (struct webhook_delivery){ .event = sql_int(q, 0),
@@ -110,15 +111,14 @@ static void delivery_note(struct txn *t, int64_t id, const json_t *attempt)
     bool hopeless = refusals >= REFUSALS_MAX || json_is_true(json_object_get(attempt, "lost"));
     int64_t wait_ms = is_refusal(status) ? backoff(t, WAIT_FIRST_MS, 3, refusals, WAIT_MAX_MS) : 0;
     const char *state = is_success(status) ? "delivered" : hopeless ? "failed" : "waiting";
-    check(
-        !sql_do(t,
-                "INSERT INTO webhook_delivery (webhook_id, event, type, state, attempts, refusals, status, "
-                "message, last_ms, next_ms) VALUES (?1, ?2, ?3, ?4, 1, ?5, ?6, ?7, ?8, ?9) "
-                "ON CONFLICT DO UPDATE SET state = ?4, attempts = attempts + 1, refusals = ?5, status = ?6, "
-                "message = ?7, last_ms = ?8, next_ms = ?9",
-                "iissiisii", id, event, json_get_text(attempt, "type"), state, refusals, status,
-                json_get_text(attempt, "message"), txn_now(t),
-                is_success(status) || hopeless ? 0 : txn_now(t) + wait_ms));
+    check(!sql_run(
+        t,
+        "INSERT INTO webhook_delivery (webhook_id, event, type, state, attempts, refusals, status, "
+        "message, last_ms, next_ms) VALUES (?1, ?2, ?3, ?4, 1, ?5, ?6, ?7, ?8, ?9) "
+        "ON CONFLICT DO UPDATE SET state = ?4, attempts = attempts + 1, refusals = ?5, status = ?6, "
+        "message = ?7, last_ms = ?8, next_ms = ?9",
+        id, event, json_get_text(attempt, "type"), state, refusals, status, json_get_text(attempt, "message"),
+        txn_now(t), is_success(status) || hopeless ? 0 : txn_now(t) + wait_ms));
 }
 
 /* Standard Webhooks: "410 Gone" says that the receiver wants no more. */
@@ -131,20 +131,20 @@ static void webhook_note(struct txn *t, int64_t id, const json_t *attempt)
     sql_end(q);
     int64_t own_ms = backoff(t, PAUSE_FIRST_MS, 2, failures, PAUSE_MAX_MS);
     int64_t asked_ms = at_most(arg_int(attempt, "wait_ms", 0), ASKED_PAUSE_MAX_MS);
-    check(!sql_do(t,
-                  "UPDATE webhook SET failures = ?, resume_ms = ?, problem = ?, enabled = enabled AND ? "
-                  "WHERE id = ?",
-                  "iisii", failures, failures ? txn_now(t) + (asked_ms > own_ms ? asked_ms : own_ms) : 0,
-                  json_get_text(attempt, "message"), (int64_t)(status != 410), id));
+    check(!sql_run(t,
+                   "UPDATE webhook SET failures = ?, resume_ms = ?, problem = ?, enabled = enabled AND ? "
+                   "WHERE id = ?",
+                   failures, failures ? txn_now(t) + (asked_ms > own_ms ? asked_ms : own_ms) : 0,
+                   json_get_text(attempt, "message"), status != 410, id));
 }
 
 static void forget_old(struct txn *t, int64_t id, const char *state, int64_t kept)
 {
-    check(!sql_do(t,
-                  "DELETE FROM webhook_delivery WHERE webhook_id = ?1 AND event IN (SELECT event "
-                  "FROM webhook_delivery WHERE webhook_id = ?1 AND state = ?2 "
-                  "ORDER BY last_ms DESC, event DESC LIMIT -1 OFFSET ?3)",
-                  "isi", id, state, kept));
+    check(!sql_run(t,
+                   "DELETE FROM webhook_delivery WHERE webhook_id = ?1 AND event IN (SELECT event "
+                   "FROM webhook_delivery WHERE webhook_id = ?1 AND state = ?2 "
+                   "ORDER BY last_ms DESC, event DESC LIMIT -1 OFFSET ?3)",
+                   id, state, kept));
 }
 
 /* A former leader can report late. That only repeats a delivery, and never moves the position back. */
@@ -154,8 +154,8 @@ enum err op_webhook_report(struct txn *t, const json_t *args, json_t **ret_resul
     const json_t *attempt;
     size_t i;
 
-    enum err e = sql_do(t, "UPDATE webhook SET position = max(position, ?) WHERE id = ?", "ii",
-                        arg_int(args, "position", 0), id);
+    enum err e = sql_run(t, "UPDATE webhook SET position = max(position, ?) WHERE id = ?",
+                         arg_int(args, "position", 0), id);
     if (e || !sql_changes(t)) /* somebody has deleted the webhook */
         return e;
     json_array_foreach (json_object_get(args, "attempts"), i, attempt) {

@@ -36,17 +36,14 @@ void manifest_tags_bind(struct sql *q, struct arena *a, const struct manifest_na
 {
     const unsigned char *sha256 = sha256_of_hex(a, path_file_name(m->path));
 
-    sql_bind(q, "biss", sha256, (size_t)SHA256_BYTES, m->repo_id, arena_printf(a, "%s" TAGS, m->image),
-             m->path);
+    sql_with(q, sql_bytes(sha256, SHA256_BYTES), m->repo_id, arena_printf(a, "%s" TAGS, m->image), m->path);
 }
 
 bool manifest_was_pulled(struct sql *select_pull, struct arena *a, const char *family,
                          const struct manifest_name *m)
 {
-    sql_bind(select_pull, "sssi", family, package_key(a, family, m->image), m->digest, m->repo_id);
-    bool found = sql_row(select_pull);
-    sql_end(select_pull);
-    return found;
+    sql_with(select_pull, family, package_key(a, family, m->image), m->digest, m->repo_id);
+    return sql_has_row(select_pull);
 }
 
 /* A deleted image still matters if somebody has pulled it, or an agent reports it. */

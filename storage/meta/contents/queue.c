@@ -112,8 +112,8 @@ static void path_queue(struct txn *t, int64_t repo_id, const char *path)
 {
     if (path_has_row(t, "SELECT 1 FROM content_file WHERE repo_id = ? AND path = ?", repo_id, path))
         return;
-    check(sql_do(t, "INSERT INTO content_file (id, repo_id, path, due_ms) VALUES (?1, ?2, ?3, -?1)", "iis",
-                 counter_next(t, "content_file"), repo_id, path) == OK);
+    check(sql_run(t, "INSERT INTO content_file (id, repo_id, path, due_ms) VALUES (?1, ?2, ?3, -?1)",
+                  counter_next(t, "content_file"), repo_id, path) == OK);
 }
 
 static void file_queue(struct txn *t, int64_t repo_id, const char *path)
@@ -165,9 +165,9 @@ static bool file_is_restored(struct txn *t, int64_t repo_id, const char *path)
  * deleted along with its file. */
 static void contents_restore(struct txn *t, int64_t repo_id, const char *path)
 {
-    check(sql_do(t, "DELETE FROM content_kept WHERE repo_id = ? AND path = ?", "is", repo_id, path) == OK);
-    check(sql_do(t, "UPDATE content_file SET due_ms = 0 WHERE repo_id = ? AND path = ? AND kind <> ?", "iss",
-                 repo_id, path, CONTENT_SBOM) == OK);
+    check(sql_run(t, "DELETE FROM content_kept WHERE repo_id = ? AND path = ?", repo_id, path) == OK);
+    check(sql_run(t, "UPDATE content_file SET due_ms = 0 WHERE repo_id = ? AND path = ? AND kind <> ?",
+                  repo_id, path, CONTENT_SBOM) == OK);
 }
 
 void contents_changed(struct txn *t, int64_t repo_id, const char *path)
@@ -203,10 +203,10 @@ enum err op_contents_queue(struct txn *t, const json_t *args, json_t **ret_resul
             content_file_forget(t, arg_int(file, "repo_id", 0), json_get_text(file, "path"));
         file_queue(t, arg_int(file, "repo_id", 0), json_get_text(file, "path"));
     }
-    return sql_do(t,
-                  "INSERT INTO counter (name, value) VALUES ('contents_cursor', ?1) "
-                  "ON CONFLICT DO UPDATE SET value = max(value, ?1)",
-                  "i", arg_int(args, "cursor", 0));
+    return sql_run(t,
+                   "INSERT INTO counter (name, value) VALUES ('contents_cursor', ?1) "
+                   "ON CONFLICT DO UPDATE SET value = max(value, ?1)",
+                   arg_int(args, "cursor", 0));
 }
 
 static const char *tuple_text(const json_t *tuple, size_t position)
@@ -226,12 +226,12 @@ static void item_add(struct txn *t, int64_t file_id, const json_t *item)
 
     if (!id) {
         id = counter_next(t, "content_package");
-        check(sql_do(t,
-                     "INSERT INTO content_package (id, family, key, versions, exact) VALUES (?, ?, ?, ?, ?)",
-                     "isssi", id, family, key, versions, exact) == OK);
+        check(sql_run(t,
+                      "INSERT INTO content_package (id, family, key, versions, exact) VALUES (?, ?, ?, ?, ?)",
+                      id, family, key, versions, exact) == OK);
     }
-    check(sql_do(t, "INSERT OR IGNORE INTO content_item (file_id, package_id) VALUES (?, ?)", "ii", file_id,
-                 id) == OK);
+    check(sql_run(t, "INSERT OR IGNORE INTO content_item (file_id, package_id) VALUES (?, ?)", file_id, id) ==
+          OK);
 }
 
 void content_items_add(struct txn *t, int64_t file_id, const json_t *items)
@@ -264,11 +264,11 @@ const char *contents_families(struct arena *a, const json_t *items)
 
 void content_file_complete(struct txn *t, int64_t file_id, const json_t *facts)
 {
-    check(sql_do(t, "UPDATE content_file SET families = ?, dropped = ?, tool = ? WHERE id = ?", "sisi",
-                 json_get_text(facts, "families"), arg_int(facts, "dropped", 0), arg_text(facts, "tool"),
-                 file_id) == OK);
-    check(sql_do(t, "INSERT INTO content_unmatched (id, file_id) VALUES (?, ?)", "ii",
-                 counter_next(t, "content_unmatched"), file_id) == OK);
+    check(sql_run(t, "UPDATE content_file SET families = ?, dropped = ?, tool = ? WHERE id = ?",
+                  json_get_text(facts, "families"), arg_int(facts, "dropped", 0), arg_text(facts, "tool"),
+                  file_id) == OK);
+    check(sql_run(t, "INSERT INTO content_unmatched (id, file_id) VALUES (?, ?)",
+                  counter_next(t, "content_unmatched"), file_id) == OK);
 }
 
 /* A pull does not fetch an image's SBOM, and what a stranger has attached proves nothing. So a proxy has only
@@ -285,15 +285,14 @@ static void links_add(struct txn *t, int64_t repo_id, int64_t file_id, const jso
         bool is_platform = json_is_true(json_array_get(link, 2));
         if (is_proxy && !is_platform)
             continue;
-        check(sql_do(
+        check(sql_run(
                   t,
                   "INSERT OR IGNORE INTO content_link (file_id, position, repo_id, whole, part, is_platform) "
                   "VALUES (?, ?, ?, ?, ?, ?)",
-                  "iiissi", file_id, (int64_t)i, repo_id, tuple_text(link, 0), part,
-                  (int64_t)is_platform) == OK);
+                  file_id, i, repo_id, tuple_text(link, 0), part, is_platform) == OK);
         if (platform && txn_has(t, "content_image"))
-            check(sql_do(t, "UPDATE content_link SET platform = ? WHERE file_id = ? AND position = ?", "sii",
-                         platform, file_id, (int64_t)i) == OK);
+            check(sql_run(t, "UPDATE content_link SET platform = ? WHERE file_id = ? AND position = ?",
+                          platform, file_id, i) == OK);
         file_queue(t, repo_id, part);
     }
 }
@@ -309,9 +308,9 @@ static void blobs_add(struct txn *t, int64_t repo_id, int64_t file_id, json_t *b
     bool is_proxy = is_proxy_of_images(t, repo_id);
     json_object_foreach (blobs, digest, is_config)
         if (is_proxy || json_is_true(is_config))
-            check(sql_do(t,
-                         "INSERT OR IGNORE INTO content_blob (file_id, digest, is_config) VALUES (?, ?, ?)",
-                         "isi", file_id, digest, (int64_t)json_is_true(is_config)) == OK);
+            check(sql_run(t,
+                          "INSERT OR IGNORE INTO content_blob (file_id, digest, is_config) VALUES (?, ?, ?)",
+                          file_id, digest, json_is_true(is_config)) == OK);
 }
 
 static void file_put(struct txn *t, const json_t *file)
@@ -329,7 +328,7 @@ static void file_put(struct txn *t, const json_t *file)
         return;
     content_items_add(t, id, json_object_get(file, "items"));
     if (json_object_get(file, "links")) /* an older release may have found others */
-        check(sql_do(t, "DELETE FROM content_link WHERE file_id = ?", "i", id) == OK);
+        check(sql_run(t, "DELETE FROM content_link WHERE file_id = ?", id) == OK);
     links_add(t, repo_id, id, file);
     blobs_add(t, repo_id, id, json_object_get(file, "blobs"));
     if (!arg_text(file, "kind"))
@@ -339,19 +338,18 @@ static void file_put(struct txn *t, const json_t *file)
         attachment_mark(t, repo_id, path, true);
     int64_t due_ms = json_is_true(json_object_get(file, "retry")) ? txn_now(t) + pause_ms : 0;
     if (strcmp(arg_text(file, "kind"), CONTENT_UNREAD) == 0 && strcmp(old_kind, CONTENT_UNREAD) != 0) {
-        check(sql_do(t, "UPDATE content_file SET due_ms = nullif(?, 0) WHERE id = ?", "ii", due_ms, id) ==
-              OK);
+        check(sql_run(t, "UPDATE content_file SET due_ms = nullif(?, 0) WHERE id = ?", due_ms, id) == OK);
         return;
     }
-    check(sql_do(t, "UPDATE content_file SET kind = ?, problem = ?, due_ms = nullif(?, 0) WHERE id = ?",
-                 "ssii", arg_text(file, "kind"), arg_text(file, "problem"), due_ms, id) == OK);
+    check(sql_run(t, "UPDATE content_file SET kind = ?, problem = ?, due_ms = nullif(?, 0) WHERE id = ?",
+                  arg_text(file, "kind"), arg_text(file, "problem"), due_ms, id) == OK);
     if (!txn_has(t, "content_image") || strcmp(arg_text(file, "kind"), CONTENT_PACKAGE) == 0)
         return;
     if (strcmp(old_kind, arg_text(file, "kind")) != 0) /* or its findings would be announced again */
         content_file_complete(t, id, file);
     if (strcmp(arg_text(file, "kind"), CONTENT_IMAGE) == 0)
-        check(sql_do(t, "INSERT OR IGNORE INTO content_image (file_id, digest) VALUES (?, ?)", "is", id,
-                     manifest_name_of(txn_arena(t), repo_id, path).digest) == OK);
+        check(sql_run(t, "INSERT OR IGNORE INTO content_image (file_id, digest) VALUES (?, ?)", id,
+                      manifest_name_of(txn_arena(t), repo_id, path).digest) == OK);
 }
 
 enum err op_contents_put(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)

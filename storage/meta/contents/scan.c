@@ -26,8 +26,8 @@ enum err op_scan_add(struct txn *t, const json_t *args, json_t **ret_result, str
 
     if (!id) {
         id = counter_next(t, "content_file");
-        check(sql_do(t, "INSERT INTO content_file (id, repo_id, path) VALUES (?, ?, ?)", "iis", id,
-                     SCANS_REPO_ID, temporary_path(t, id)) == OK);
+        check(sql_run(t, "INSERT INTO content_file (id, repo_id, path) VALUES (?, ?, ?)", id, SCANS_REPO_ID,
+                      temporary_path(t, id)) == OK);
         content_file_keep(t, SCANS_REPO_ID, temporary_path(t, id));
     }
     enum err e = scan_check_open(t, id, why);
@@ -59,8 +59,8 @@ enum err op_scan_store(struct txn *t, const json_t *args, json_t **ret_result, s
     if (e != OK)
         return e;
     content_file_forget(t, SCANS_REPO_ID, path);
-    check(sql_do(t, "UPDATE content_file SET path = ?, kind = ?, scanned_ms = ?, problem = ? WHERE id = ?",
-                 "ssisi", path, kind, txn_now(t), arg_text(args, "frozen"), id) == OK);
+    check(sql_run(t, "UPDATE content_file SET path = ?, kind = ?, scanned_ms = ?, problem = ? WHERE id = ?",
+                  path, kind, txn_now(t), arg_text(args, "frozen"), id) == OK);
     content_file_complete(t, id, args);
     content_file_keep(t, SCANS_REPO_ID, path);
     *ret_result = json_pack("{s:I}", "scanned_ms", (json_int_t)txn_now(t));

@@ -79,13 +79,14 @@ void contents_search_package(struct contents_search *s, const struct block_subje
 
 bool contents_search_advisory(struct contents_search *s, const char *id)
 {
-    struct sql *q = sql_read(
-        s->reader, "SELECT id, versions ->> 'format', versions ->> 'package', versions ->> 'version' "
-                   "FROM content_package WHERE family = '" CONTENT_VULNERABILITY "' AND key = ? "
-                   "AND json_valid(versions)");
+    struct sql *q =
+        sql_query(s->reader,
+                  "SELECT id, versions ->> 'format', versions ->> 'package', versions ->> 'version' "
+                  "FROM content_package WHERE family = '" CONTENT_VULNERABILITY "' AND key = ? "
+                  "AND json_valid(versions)",
+                  id);
     size_t count_before = s->count;
 
-    sql_bind(q, "s", id);
     while (sql_row(q)) {
         const struct contents_hit hit = { .family = sql_str(q, 1, s->arena),
                                           .package = sql_str(q, 2, s->arena),

@@ -14,7 +14,7 @@ enum { FIRST_CHECK_MS = 3600 * 1000, NEXT_CHECK_MS = 7 * 24 * 3600 * 1000 };
 
 bool contents_sweep_due(struct meta_reader *r)
 {
-    struct sql *q = sql_read(r, "SELECT 1 FROM content_file WHERE path IS NULL");
+    struct sql *q = sql_query(r, "SELECT 1 FROM content_file WHERE path IS NULL");
     bool found = sql_row(q);
 
     sql_end(q);
@@ -28,8 +28,8 @@ bool contents_sweep_due(struct meta_reader *r)
 
 static void check_schedule(struct txn *t, int64_t repo_id, const char *path, int64_t delay_ms)
 {
-    check(sql_do(t, "INSERT INTO content_kept VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET check_ms = ?3",
-                 "isi", repo_id, path, txn_now(t) + delay_ms) == OK);
+    check(sql_run(t, "INSERT INTO content_kept VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET check_ms = ?3",
+                  repo_id, path, txn_now(t) + delay_ms) == OK);
 }
 
 void content_file_keep(struct txn *t, int64_t repo_id, const char *path)
@@ -41,13 +41,13 @@ void content_file_keep(struct txn *t, int64_t repo_id, const char *path)
 
 void content_file_forget(struct txn *t, int64_t repo_id, const char *path)
 {
-    check(sql_do(t, "DELETE FROM content_link " OF_FILE, "is", repo_id, path) == OK);
+    check(sql_run(t, "DELETE FROM content_link " OF_FILE, repo_id, path) == OK);
     if (txn_has(t, "content_image"))
-        check(sql_do(t, "DELETE FROM content_image " OF_FILE, "is", repo_id, path) == OK);
+        check(sql_run(t, "DELETE FROM content_image " OF_FILE, repo_id, path) == OK);
     if (txn_has(t, "content_blob"))
-        check(sql_do(t, "DELETE FROM content_blob " OF_FILE, "is", repo_id, path) == OK);
-    check(sql_do(t, "UPDATE content_file SET path = NULL, due_ms = NULL WHERE repo_id = ? AND path = ?", "is",
-                 repo_id, path) == OK);
+        check(sql_run(t, "DELETE FROM content_blob " OF_FILE, repo_id, path) == OK);
+    check(sql_run(t, "UPDATE content_file SET path = NULL, due_ms = NULL WHERE repo_id = ? AND path = ?",
+                  repo_id, path) == OK);
 }
 
 /* --- which contents are still needed --- */
@@ -111,12 +111,10 @@ static bool scan_has_image(struct txn *t, const char *path)
 
     if (!colon) /* the upload of this scan was never finished */
         return false;
-    struct sql *q = sql_txn(t, "SELECT 1 FROM content_image WHERE digest = ?1 "
-                               "UNION ALL SELECT 1 FROM " BLOBS_WITH("?2"));
-    sql_bind(q, "sb", digest, sha256_of_hex(txn_arena(t), colon + 1), (size_t)SHA256_BYTES);
-    bool found = sql_row(q);
-    sql_end(q);
-    return found;
+    return sql_exists(t,
+                      "SELECT 1 FROM content_image WHERE digest = ?1 "
+                      "UNION ALL SELECT 1 FROM " BLOBS_WITH("?2"),
+                      digest, sql_bytes(sha256_of_hex(txn_arena(t), colon + 1), SHA256_BYTES));
 }
 
 static bool contents_are_needed(struct txn *t, int64_t repo_id, const char *path)
@@ -142,7 +140,7 @@ static bool kept_check_one(struct txn *t)
     if (!path)
         return false;
 
-    check(sql_do(t, "DELETE FROM content_kept WHERE repo_id = ? AND path = ?", "is", repo_id, path) == OK);
+    check(sql_run(t, "DELETE FROM content_kept WHERE repo_id = ? AND path = ?", repo_id, path) == OK);
     if (file_exists(t, repo_id, path)) /* an upgrade hands in the manifests that proxies have cached */
         cached_manifest_queue(t, repo_id, path);
     else if (contents_are_needed(t, repo_id, path))
@@ -157,8 +155,8 @@ static bool kept_check_one(struct txn *t)
 /* Deletes one item of a file that is gone, or the file's row after its last item. False: nothing is left. */
 static bool sweep_one(struct txn *t)
 {
-    struct sql *q = sql_txn(t, "SELECT f.id, i.package_id FROM content_file f "
-                               "LEFT JOIN content_item i ON i.file_id = f.id WHERE f.path IS NULL LIMIT 1");
+    struct sql *q = sql_query(t, "SELECT f.id, i.package_id FROM content_file f "
+                                 "LEFT JOIN content_item i ON i.file_id = f.id WHERE f.path IS NULL LIMIT 1");
     int64_t file_id = sql_row(q) ? sql_int(q, 0) : 0;
     int64_t package_id = file_id ? sql_int(q, 1) : 0;
 
@@ -166,13 +164,13 @@ static bool sweep_one(struct txn *t)
     if (!file_id)
         return false;
     if (!package_id)
-        return sql_do(t, "DELETE FROM content_file WHERE id = ?", "i", file_id) == OK;
-    check(sql_do(t, "DELETE FROM content_item WHERE file_id = ? AND package_id = ?", "ii", file_id,
-                 package_id) == OK);
-    return sql_do(t,
-                  "DELETE FROM content_package WHERE id = ?1 AND "
-                  "NOT EXISTS (SELECT 1 FROM content_item WHERE package_id = ?1)",
-                  "i", package_id) == OK;
+        return sql_run(t, "DELETE FROM content_file WHERE id = ?", file_id) == OK;
+    check(sql_run(t, "DELETE FROM content_item WHERE file_id = ? AND package_id = ?", file_id, package_id) ==
+          OK);
+    return sql_run(t,
+                   "DELETE FROM content_package WHERE id = ?1 AND "
+                   "NOT EXISTS (SELECT 1 FROM content_item WHERE package_id = ?1)",
+                   package_id) == OK;
 }
 
 enum err op_contents_sweep(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)

@@ -10,10 +10,10 @@
 static int64_t counter_increase(struct txn *t, const char *name, int64_t amount)
 {
     check(
-        sql_do(
+        sql_run(
             t,
             "INSERT INTO counter (name, value) VALUES (?1, ?2) ON CONFLICT DO UPDATE SET value = value + ?2",
-            "si", name, amount) == OK);
+            name, amount) == OK);
     return sql_number(t, "SELECT value FROM counter WHERE name = ?", name);
 }
 

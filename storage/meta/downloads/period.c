@@ -12,26 +12,25 @@ enum { GAPS_MAX = 100, SILENT_MS = 2 * DOWNLOAD_HEARTBEAT_MS };
 
 void download_period_begin_after(struct txn *t, int64_t ms)
 {
-    check(sql_do(t, "UPDATE counter SET value = ?1 + 1 WHERE name = 'download_record_from' AND value <= ?1",
-                 "i", ms) == OK);
+    check(sql_run(t, "UPDATE counter SET value = ?1 + 1 WHERE name = 'download_record_from' AND value <= ?1",
+                  ms) == OK);
 }
 
 /* Gaps that nearly touch become one. Beyond GAPS_MAX, the period begins after the oldest gap. */
 void download_gap_add(struct txn *t, const struct download_gap *gap)
 {
-    check(sql_do(t,
-                 "UPDATE download_gap SET from_ms = min(from_ms, ?1), until_ms = max(until_ms, ?2) "
-                 "WHERE node = ?3 AND reason = ?4 AND until_ms + ?5 >= ?1",
-                 "iiisi", gap->from_ms, gap->until_ms, gap->node, gap->reason,
-                 (int64_t)DOWNLOAD_HEARTBEAT_MS) == OK);
+    check(sql_run(t,
+                  "UPDATE download_gap SET from_ms = min(from_ms, ?1), until_ms = max(until_ms, ?2) "
+                  "WHERE node = ?3 AND reason = ?4 AND until_ms + ?5 >= ?1",
+                  gap->from_ms, gap->until_ms, gap->node, gap->reason, DOWNLOAD_HEARTBEAT_MS) == OK);
     if (sql_changes(t))
         return;
-    check(sql_do(t, "INSERT INTO download_gap (node, from_ms, until_ms, reason) VALUES (?, ?, ?, ?)", "iiis",
-                 gap->node, gap->from_ms, gap->until_ms, gap->reason) == OK);
+    check(sql_run(t, "INSERT INTO download_gap (node, from_ms, until_ms, reason) VALUES (?, ?, ?, ?)",
+                  gap->node, gap->from_ms, gap->until_ms, gap->reason) == OK);
     int64_t last_old_id = sql_last_id(t) - GAPS_MAX;
     struct sql *q = sql_query(t, "SELECT max(until_ms) FROM download_gap WHERE id <= ?", last_old_id);
     download_period_begin_after(t, sql_first_number(q));
-    check(sql_do(t, "DELETE FROM download_gap WHERE id <= ?", "i", last_old_id) == OK);
+    check(sql_run(t, "DELETE FROM download_gap WHERE id <= ?", last_old_id) == OK);
 }
 
 void download_reporters_lose(struct txn *t, int64_t node, int64_t now_ms)
@@ -48,7 +47,7 @@ void download_reporters_lose(struct txn *t, int64_t node, int64_t now_ms)
                                                     .until_ms = now_ms,
                                                     .reason = "unreported" });
     sql_end(q);
-    check(sql_do(t, "DELETE FROM download_reporter WHERE ?1 IN (0, node)", "i", node) == OK);
+    check(sql_run(t, "DELETE FROM download_reporter WHERE ?1 IN (0, node)", node) == OK);
 }
 
 /* A member that has not reported for a day is gone, for example after the recovery of the cluster. */
@@ -77,13 +76,13 @@ enum report_standing download_reporter_advance(struct txn *t, const json_t *args
         download_reporters_lose(t, node, txn_now(t));
     q = sql_query(t, "SELECT 1 FROM excluded_member WHERE id = ?", node);
     bool has_ended = sql_first_number(q) || json_flag_at(args, "stopped");
-    check(sql_do(t,
-                 "INSERT INTO download_reporter (node, incarnation, sequence, complete_ms, stopped) "
-                 "VALUES (?1, ?2, ?3, ?4, ?5) ON CONFLICT DO UPDATE SET sequence = ?3, complete_ms = ?4, "
-                 "stopped = ?5",
-                 "isiii", node, incarnation, sequence, complete_ms, (int64_t)has_ended) == OK);
-    check(sql_do(t, "INSERT OR IGNORE INTO counter (name, value) VALUES ('download_record_from', ?)", "i",
-                 txn_now(t)) == OK);
+    check(sql_run(t,
+                  "INSERT INTO download_reporter (node, incarnation, sequence, complete_ms, stopped) "
+                  "VALUES (?1, ?2, ?3, ?4, ?5) ON CONFLICT DO UPDATE SET sequence = ?3, complete_ms = ?4, "
+                  "stopped = ?5",
+                  node, incarnation, sequence, complete_ms, has_ended) == OK);
+    check(sql_run(t, "INSERT OR IGNORE INTO counter (name, value) VALUES ('download_record_from', ?)",
+                  txn_now(t)) == OK);
     return applied ? REPORT_NEXT : REPORT_FIRST;
 }
 
@@ -103,9 +102,9 @@ struct download_period download_period_get(struct meta_reader *r, struct arena *
     if (!reader_has(r, "download_record"))
         return period;
     period.is_shortened = download_history_is_shortened(r, now_ms);
-    struct sql *q = sql_read(r, "SELECT value, max(value, (SELECT ifnull(min(complete_ms), 0) "
-                                "FROM download_reporter WHERE NOT stopped)) "
-                                "FROM counter WHERE name = 'download_record_from'");
+    struct sql *q = sql_query(r, "SELECT value, max(value, (SELECT ifnull(min(complete_ms), 0) "
+                                 "FROM download_reporter WHERE NOT stopped)) "
+                                 "FROM counter WHERE name = 'download_record_from'");
     if (sql_row(q)) {
         period.from_ms = sql_int(q, 0);
         period.until_ms = sql_int(q, 1);

@@ -40,9 +40,9 @@ void downloaded_versions_each(struct meta_reader *r, const char *family, const c
     struct sql *q =
         sql_read(r, VERSIONS "WHERE family = ? AND key BETWEEN ? AND ? ORDER BY key, version, repo_id");
     if (is_stem)
-        sql_bind(q, "sss", family, arena_printf(&a, "%s/", key), arena_printf(&a, "%s/\x7f", key));
+        sql_with(q, family, arena_printf(&a, "%s/", key), arena_printf(&a, "%s/\x7f", key));
     else
-        sql_bind(q, "sss", family, key, key);
+        sql_with(q, family, key, key);
     while (sql_row(q)) {
         struct downloaded_version v = version_of(q);
         if (is_stem)

@@ -49,17 +49,17 @@ static int64_t downloader_put(struct txn *t, const json_t *download, bool with_a
 
     int64_t id = sql_first_number(q);
     if (id) {
-        check(sql_do(t, "UPDATE downloader SET last_ms = ?1 WHERE id = ?2 AND last_ms < ?1", "ii", last_ms,
-                     id) == OK);
+        check(sql_run(t, "UPDATE downloader SET last_ms = ?1 WHERE id = ?2 AND last_ms < ?1", last_ms, id) ==
+              OK);
         return id;
     }
     if (user_is_deleted(t, user))
         return ERASED_DOWNLOADER;
     id = downloader_ids_add(t, 1);
-    check(sql_do(t,
-                 "INSERT INTO downloader (id, user, token, address, last_ms, label, origin) "
-                 "SELECT ?1, ?2, ?3, ?4, ?5, max(label), max(origin) FROM token WHERE user = ?2 AND id = ?3",
-                 "isssi", id, user, token, address, last_ms) == OK);
+    check(sql_run(t,
+                  "INSERT INTO downloader (id, user, token, address, last_ms, label, origin) "
+                  "SELECT ?1, ?2, ?3, ?4, ?5, max(label), max(origin) FROM token WHERE user = ?2 AND id = ?3",
+                  id, user, token, address, last_ms) == OK);
     return id;
 }
 
@@ -81,12 +81,12 @@ static int64_t version_put(struct txn *t, const json_t *download, int64_t first_
     int64_t id = sql_first_number(q);
     if (id)
         return id;
-    check(sql_do(
+    check(sql_run(
               t,
               "INSERT INTO downloaded_version (family, key, version, name, path, repo_id, proxied, first_ms) "
               "VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
-              "sssssiii", family, key, subject.versions, *stored.name ? stored.name : subject.name, path,
-              repo_id, (int64_t)type_is_proxy(type), first_ms) == OK);
+              family, key, subject.versions, *stored.name ? stored.name : subject.name, path, repo_id,
+              type_is_proxy(type), first_ms) == OK);
     return sql_last_id(t);
 }
 
@@ -95,16 +95,16 @@ static int64_t version_put(struct txn *t, const json_t *download, int64_t first_
 /* Until the upgrade from 0.6.0 is finished, every node must be able to read the history. */
 static void row_put(struct txn *t, int64_t downloader_id, struct version_use use)
 {
-    check(sql_do(t,
-                 "UPDATE download_record SET first_ms = min(first_ms, ?), last_ms = max(last_ms, ?), "
-                 "count = count + ? WHERE version_id = ? AND downloader_id = ?",
-                 "iiiii", use.first_ms, use.last_ms, use.count, use.version_id, downloader_id) == OK);
+    check(sql_run(t,
+                  "UPDATE download_record SET first_ms = min(first_ms, ?), last_ms = max(last_ms, ?), "
+                  "count = count + ? WHERE version_id = ? AND downloader_id = ?",
+                  use.first_ms, use.last_ms, use.count, use.version_id, downloader_id) == OK);
     if (sql_changes(t))
         return;
-    check(sql_do(t,
-                 "INSERT INTO download_record (first_ms, last_ms, count, version_id, downloader_id) "
-                 "VALUES (?, ?, ?, ?, ?)",
-                 "iiiii", use.first_ms, use.last_ms, use.count, use.version_id, downloader_id) == OK);
+    check(sql_run(t,
+                  "INSERT INTO download_record (first_ms, last_ms, count, version_id, downloader_id) "
+                  "VALUES (?, ?, ?, ?, ?)",
+                  use.first_ms, use.last_ms, use.count, use.version_id, downloader_id) == OK);
     download_rows_add(t, 1);
 }
 

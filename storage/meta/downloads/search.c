@@ -67,11 +67,12 @@ static bool walk_next(struct walk *w)
 static struct sql *downloader_read(struct meta_reader *r, int64_t id, bool with_address,
                                    struct download_record *ret)
 {
-    struct sql *q = sql_read(r, "SELECT user, nullif(token, ''), label, origin, nullif(address, '') "
-                                "FROM downloader d WHERE id = ? AND " NOT_ERASED);
+    struct sql *q = sql_query(r,
+                              "SELECT user, nullif(token, ''), label, origin, nullif(address, '') "
+                              "FROM downloader d WHERE id = ? AND " NOT_ERASED,
+                              id);
 
     *ret = (struct download_record){ 0 };
-    sql_bind(q, "i", id);
     if (sql_row(q)) {
         ret->user = sql_str(q, 0, NULL);
         ret->token = sql_str(q, 1, NULL);
@@ -151,7 +152,7 @@ static void search_begin(struct download_search *s)
     struct sql *q = reader_has(s->reader, "download_set")
                         ? sql_read(s->reader, ROWS OF_VERSIONS BATCHES SETS "ORDER BY downloader_id")
                         : sql_read(s->reader, ROWS OF_VERSIONS "ORDER BY downloader_id");
-    sql_bind(q, "s", json_text(s->arena, ids));
+    sql_with(q, json_text(s->arena, ids));
     s->walk = walk_begin(s->arena, q, &s->filter);
 }
 
@@ -268,7 +269,7 @@ int64_t token_downloads_each(struct meta_reader *r, const char *token_id, int64_
     latest.rows = malloc(latest.capacity * sizeof *latest.rows);
     check(latest.rows != NULL);
     arena_init(&a);
-    sql_bind(q, "s", token_id);
+    sql_with(q, token_id);
     for (struct walk w = walk_begin(&a, q, NULL); walk_next(&w);) {
         for (size_t i = 0; i < w.versions.count; i++)
             latest_add(&latest, &(struct token_row){ w.versions.uses[i], w.downloader_id });

@@ -41,15 +41,14 @@ void download_versions_read(struct sql *q, struct version_set *set, const struct
 static int64_t list_put(struct txn *t, struct packed_versions packed)
 {
     int64_t hash = (int64_t)hash_bytes(packed.data, packed.size);
-    struct sql *q = sql_txn(t, "SELECT id FROM download_list WHERE hash = ? AND versions = ?");
+    int64_t id = sql_number(t, "SELECT id FROM download_list WHERE hash = ? AND versions = ?", hash,
+                            sql_bytes(packed.data, packed.size));
 
-    sql_bind(q, "ib", hash, packed.data, packed.size);
-    int64_t id = sql_first_number(q);
     if (id)
         return id;
     download_rows_add(t, rows_of_list((int64_t)packed.size));
-    check(sql_do(t, "INSERT INTO download_list (hash, versions) VALUES (?, ?)", "ib", hash, packed.data,
-                 packed.size) == OK);
+    check(sql_run(t, "INSERT INTO download_list (hash, versions) VALUES (?, ?)", hash,
+                  sql_bytes(packed.data, packed.size)) == OK);
     return sql_last_id(t);
 }
 
@@ -62,11 +61,10 @@ static void set_put(struct txn *t, int64_t downloader_id, struct version_set *se
 
     for (size_t i = 0; i < set->count; i++)
         oldest_ms = MIN(oldest_ms, set->uses[i].last_ms);
-    check(sql_do(t,
-                 "INSERT INTO download_set (downloader_id, list_id, size, first_ms, last_ms, oldest_ms) "
-                 "VALUES (?, ?, ?, ?, ?, ?)",
-                 "iiiiii", downloader_id, list_id, (int64_t)set->count, packed.first_ms, packed.last_ms,
-                 oldest_ms) == OK);
+    check(sql_run(t,
+                  "INSERT INTO download_set (downloader_id, list_id, size, first_ms, last_ms, oldest_ms) "
+                  "VALUES (?, ?, ?, ?, ?, ?)",
+                  downloader_id, list_id, set->count, packed.first_ms, packed.last_ms, oldest_ms) == OK);
     download_rows_add(t, rows_of_set((int64_t)set->count));
 }
 
@@ -84,41 +82,42 @@ static int64_t set_take(struct txn *t, int64_t set_id, struct version_set *set)
     int64_t list_rows = rows_of_list(sql_int(q, 3)), set_rows = rows_of_set(sql_int(q, 4));
     int64_t list_id = sql_int(q, 5), downloader_id = sql_int(q, 6);
     sql_end(q);
-    check(sql_do(t, "DELETE FROM download_set WHERE id = ?", "i", set_id) == OK);
-    check(sql_do(t,
-                 "DELETE FROM download_list WHERE id = ?1 "
-                 "AND NOT EXISTS (SELECT 1 FROM download_set WHERE list_id = ?1)",
-                 "i", list_id) == OK);
+    check(sql_run(t, "DELETE FROM download_set WHERE id = ?", set_id) == OK);
+    check(sql_run(t,
+                  "DELETE FROM download_list WHERE id = ?1 "
+                  "AND NOT EXISTS (SELECT 1 FROM download_set WHERE list_id = ?1)",
+                  list_id) == OK);
     download_rows_add(t, -set_rows - (sql_changes(t) ? list_rows : 0));
     return downloader_id;
 }
 
 void download_batch_add(struct txn *t, int64_t downloader_id, struct packed_versions packed)
 {
-    check(sql_do(t,
-                 "INSERT INTO download_batch (downloader_id, reported_ms, first_ms, last_ms, versions) "
-                 "VALUES (?, ?, ?, ?, ?)",
-                 "iiiib", downloader_id, txn_now(t), packed.first_ms, packed.last_ms, packed.data,
-                 packed.size) == OK);
+    check(sql_run(t,
+                  "INSERT INTO download_batch (downloader_id, reported_ms, first_ms, last_ms, versions) "
+                  "VALUES (?, ?, ?, ?, ?)",
+                  downloader_id, txn_now(t), packed.first_ms, packed.last_ms,
+                  sql_bytes(packed.data, packed.size)) == OK);
     download_rows_add(t, rows_of_batch((int64_t)packed.size));
 }
 
 /* Moves a downloader's oldest batches into `set`. */
 static void batches_take(struct txn *t, int64_t downloader_id, struct version_set *set)
 {
-    struct sql *q = sql_txn(t, "SELECT first_ms, last_ms, versions, length(versions), id FROM download_batch "
-                               "WHERE downloader_id = ? ORDER BY id LIMIT ?");
+    struct sql *q = sql_query(t,
+                              "SELECT first_ms, last_ms, versions, length(versions), id FROM download_batch "
+                              "WHERE downloader_id = ? ORDER BY id LIMIT ?",
+                              downloader_id, MERGE_BATCHES_MAX);
     int64_t rows = 0, last_id = 0;
 
-    sql_bind(q, "ii", downloader_id, (int64_t)MERGE_BATCHES_MAX);
     while (set->count < SET_FULL && sql_row(q)) {
         download_versions_read(q, set, NULL);
         rows += rows_of_batch(sql_int(q, 3));
         last_id = sql_int(q, 4);
     }
     sql_end(q);
-    check(sql_do(t, "DELETE FROM download_batch WHERE downloader_id = ? AND id <= ?", "ii", downloader_id,
-                 last_id) == OK);
+    check(sql_run(t, "DELETE FROM download_batch WHERE downloader_id = ? AND id <= ?", downloader_id,
+                  last_id) == OK);
     download_rows_add(t, -rows);
 }
 

@@ -72,10 +72,10 @@ static int64_t versions_unused_before(int64_t oldest_ms, int64_t settled_ms)
 
 void download_version_keep(struct txn *t, int64_t version_id)
 {
-    check(sql_do(t,
-                 "INSERT INTO download_use (version_id, used_ms) VALUES (?1, ?2) "
-                 "ON CONFLICT DO UPDATE SET used_ms = ?2 WHERE used_ms < ?3",
-                 "iii", version_id, txn_now(t), txn_now(t) - DAY_MS) == OK);
+    check(sql_run(t,
+                  "INSERT INTO download_use (version_id, used_ms) VALUES (?1, ?2) "
+                  "ON CONFLICT DO UPDATE SET used_ms = ?2 WHERE used_ms < ?3",
+                  version_id, txn_now(t), txn_now(t) - DAY_MS) == OK);
 }
 
 static void version_release(struct txn *t, int64_t version_id)
@@ -85,10 +85,10 @@ static void version_release(struct txn *t, int64_t version_id)
         if (sql_first_number(q))
             return;
     }
-    check(sql_do(t,
-                 "DELETE FROM downloaded_version WHERE id = ?1 "
-                 "AND NOT EXISTS (SELECT 1 FROM download_record WHERE version_id = ?1)",
-                 "i", version_id) == OK);
+    check(sql_run(t,
+                  "DELETE FROM downloaded_version WHERE id = ?1 "
+                  "AND NOT EXISTS (SELECT 1 FROM download_record WHERE version_id = ?1)",
+                  version_id) == OK);
 }
 
 static bool unused_versions_step(struct txn *t, int64_t before_ms)
@@ -98,7 +98,7 @@ static bool unused_versions_step(struct txn *t, int64_t before_ms)
         int64_t version_id = sql_first_number(q);
         if (!version_id)
             return false;
-        check(sql_do(t, "DELETE FROM download_use WHERE version_id = ?", "i", version_id) == OK);
+        check(sql_run(t, "DELETE FROM download_use WHERE version_id = ?", version_id) == OK);
         version_release(t, version_id);
     } while (!txn_spent(t));
     return true;
@@ -109,8 +109,9 @@ static bool unused_step(struct txn *t)
     bool has_sets = txn_has(t, "download_set");
     int64_t oldest_ms = oldest_time(has_sets ? sql_txn(t, OLDEST_OF_ALL) : sql_txn(t, OLDEST_ROW));
 
-    return sql_repeat(t, "DELETE FROM downloader WHERE id = (SELECT id FROM downloader WHERE last_ms < ?)",
-                      "i", oldest_ms) ||
+    return sql_run_repeatedly(
+               t, "DELETE FROM downloader WHERE id = (SELECT id FROM downloader WHERE last_ms < ?)",
+               oldest_ms) ||
            (has_sets && unused_versions_step(t, versions_unused_before(oldest_ms, txn_settled(t))));
 }
 
@@ -124,14 +125,14 @@ int64_t download_oldest_kept_ms(const json_t *settings, int64_t now_ms)
 /* This and the next function return the time of the latest download that they have removed. */
 static int64_t oldest_row_remove(struct txn *t)
 {
-    struct sql *q =
-        sql_txn(t, "SELECT version_id, downloader_id, last_ms FROM download_record ORDER BY last_ms LIMIT 1");
+    struct sql *q = sql_query(
+        t, "SELECT version_id, downloader_id, last_ms FROM download_record ORDER BY last_ms LIMIT 1");
 
     check(sql_row(q));
     int64_t version_id = sql_int(q, 0), downloader_id = sql_int(q, 1), last_ms = sql_int(q, 2);
     sql_end(q);
-    check(sql_do(t, "DELETE FROM download_record WHERE version_id = ? AND downloader_id = ?", "ii",
-                 version_id, downloader_id) == OK);
+    check(sql_run(t, "DELETE FROM download_record WHERE version_id = ? AND downloader_id = ?", version_id,
+                  downloader_id) == OK);
     download_rows_add(t, -1);
     version_release(t, version_id);
     return last_ms;
@@ -160,10 +161,10 @@ static bool oldest_remove(struct txn *t, int64_t kept_ms, int64_t max_rows)
     int64_t removed_ms = row_ms <= set_ms ? oldest_row_remove(t) : oldest_set_trim(t, before_ms);
     download_period_begin_after(t, removed_ms);
     if (!has_expired)
-        check(sql_do(t,
-                     "INSERT INTO counter (name, value) VALUES ('download_record_cut', ?1) "
-                     "ON CONFLICT DO UPDATE SET value = max(value, ?1)",
-                     "i", removed_ms) == OK);
+        check(sql_run(t,
+                      "INSERT INTO counter (name, value) VALUES ('download_record_cut', ?1) "
+                      "ON CONFLICT DO UPDATE SET value = max(value, ?1)",
+                      removed_ms) == OK);
     return true;
 }
 
@@ -181,21 +182,20 @@ bool download_limits_apply(struct txn *t, const json_t *settings, int64_t rows_b
 
 static bool erasure_step(struct txn *t)
 {
-    return sql_repeat(t,
-                      "DELETE FROM downloader WHERE id = (SELECT d.id FROM download_erasure e "
-                      "CROSS JOIN downloader d ON d.user = e.user AND +d.id <= e.last_id)",
-                      "") ||
-           sql_repeat(t, "DELETE FROM download_erasure WHERE user = (SELECT user FROM download_erasure)", "");
+    return sql_run_repeatedly(t, "DELETE FROM downloader WHERE id = (SELECT d.id FROM download_erasure e "
+                                 "CROSS JOIN downloader d ON d.user = e.user AND +d.id <= e.last_id)") ||
+           sql_run_repeatedly(
+               t, "DELETE FROM download_erasure WHERE user = (SELECT user FROM download_erasure)");
 }
 
 void downloads_erase_user(struct txn *t, const char *user)
 {
     if (!txn_has(t, "download_record"))
         return;
-    check(sql_do(t,
-                 "INSERT INTO download_erasure (user, last_id) VALUES (?1, ?2) ON CONFLICT DO UPDATE SET "
-                 "last_id = ?2",
-                 "si", user, downloader_ids_add(t, 0)) == OK);
+    check(sql_run(t,
+                  "INSERT INTO download_erasure (user, last_id) VALUES (?1, ?2) ON CONFLICT DO UPDATE SET "
+                  "last_id = ?2",
+                  user, downloader_ids_add(t, 0)) == OK);
     erasure_step(t);
 }
 

@@ -141,20 +141,20 @@ void agent_audit(struct txn *t, const char *action, const struct agent *agent, j
 
 void agent_touch(struct txn *t, const struct agent *agent, const json_t *args)
 {
-    check(sql_do(t,
-                 "UPDATE agent SET heartbeat_ms = ?2, stale_ms = ?2 + ?3, offline_ms = ?2 + ?4 WHERE id = ?1",
-                 "iiii", agent->id, txn_now(t), arg_int(args, "stale_after_ms", 0),
-                 arg_int(args, "offline_after_ms", 0)) == OK);
-    check(sql_do(t, "UPDATE agent SET announced_online = 1 WHERE id = ? AND NOT announced_online", "i",
-                 agent->id) == OK);
+    check(sql_run(
+              t, "UPDATE agent SET heartbeat_ms = ?2, stale_ms = ?2 + ?3, offline_ms = ?2 + ?4 WHERE id = ?1",
+              agent->id, txn_now(t), arg_int(args, "stale_after_ms", 0),
+              arg_int(args, "offline_after_ms", 0)) == OK);
+    check(sql_run(t, "UPDATE agent SET announced_online = 1 WHERE id = ? AND NOT announced_online",
+                  agent->id) == OK);
     if (sql_changes(t) > 0)
         agent_audit(t, "agent.online", agent, NULL);
 }
 
 void agent_confirm_inventory(struct txn *t, const struct agent *agent, const json_t *args)
 {
-    check(sql_do(t, "UPDATE agent SET confirmed_ms = ?2, outdated_ms = ?2 + ?3, error = NULL WHERE id = ?1",
-                 "iii", agent->id, txn_now(t), arg_int(args, "offline_after_ms", 0)) == OK);
+    check(sql_run(t, "UPDATE agent SET confirmed_ms = ?2, outdated_ms = ?2 + ?3, error = NULL WHERE id = ?1",
+                  agent->id, txn_now(t), arg_int(args, "offline_after_ms", 0)) == OK);
 }
 
 /* --- agent.register --- */
@@ -178,11 +178,11 @@ static enum err agent_insert(struct txn *t, const json_t *args, struct agent *re
              ACCOUNT_AGENTS_MAX);
         return ERR_CONFLICT;
     }
-    enum err e = sql_do(t,
-                        "INSERT INTO agent (id, uuid, hostname, account, os, version, tags, registered_ms) "
-                        "VALUES (?, ?, ?, ?, '', '', '[]', ?)",
-                        "isssi", counter_next(t, "agent"), arg_text(args, "uuid"), arg_text(args, "hostname"),
-                        account, txn_now(t));
+    enum err e = sql_run(t,
+                         "INSERT INTO agent (id, uuid, hostname, account, os, version, tags, registered_ms) "
+                         "VALUES (?, ?, ?, ?, '', '', '[]', ?)",
+                         counter_next(t, "agent"), arg_text(args, "uuid"), arg_text(args, "hostname"),
+                         account, txn_now(t));
     if (e == OK)
         e = agent_of_report(t, args, ret, why);
     if (e == OK)
@@ -207,9 +207,9 @@ enum err op_agent_register(struct txn *t, const json_t *args, json_t **ret_resul
                     "the agent '%.100s' belongs to another account. Choose another name, or ask an "
                     "administrator to run `pantera agent delete`",
                     hostname);
-    check(sql_do(t, "UPDATE agent SET os = ?, version = ?, ip = ?, org_id = ?, tags = ? WHERE id = ?",
-                 "sssssi", json_get_text(args, "os"), json_get_text(args, "version"), arg_text(args, "ip"),
-                 arg_text(args, "org_id"), json_text(txn_arena(t), json_incref(tags)), agent.id) == OK);
+    check(sql_run(t, "UPDATE agent SET os = ?, version = ?, ip = ?, org_id = ?, tags = ? WHERE id = ?",
+                  json_get_text(args, "os"), json_get_text(args, "version"), arg_text(args, "ip"),
+                  arg_text(args, "org_id"), json_text(txn_arena(t), json_incref(tags)), agent.id) == OK);
     agent_touch(t, &agent, args);
     *ret_result = json_pack("{s:s}", "uuid", agent.uuid);
     return OK;
@@ -229,7 +229,7 @@ static enum err origin_claim(struct txn *t, const struct agent *agent, const cha
                     "another cluster or host already uses the agent name '%.60s'. Choose another name, or "
                     "run `pantera agent delete` if that cluster or host no longer exists",
                     agent->hostname);
-    return sql_do(t, "UPDATE agent SET origin = ? WHERE id = ? AND origin IS NULL", "si", origin, agent->id);
+    return sql_run(t, "UPDATE agent SET origin = ? WHERE id = ? AND origin IS NULL", origin, agent->id);
 }
 
 enum err op_agent_heartbeat(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -247,11 +247,11 @@ enum err op_agent_heartbeat(struct txn *t, const json_t *args, json_t **ret_resu
         return e;
     /* An agent that cannot read its cluster from the start has workloads too, and nobody knows them. */
     bool reports_inventory = agent.reports_inventory || hash || error;
-    check(sql_do(t,
-                 "UPDATE agent SET load = ?, version = ifnull(?, version), error = ?, reports_inventory = ? "
-                 "WHERE id = ?",
-                 "sssii", json_text(txn_arena(t), json_incref(load)), arg_text(args, "version"), error,
-                 (int64_t)reports_inventory, agent.id) == OK);
+    check(sql_run(t,
+                  "UPDATE agent SET load = ?, version = ifnull(?, version), error = ?, reports_inventory = ? "
+                  "WHERE id = ?",
+                  json_text(txn_arena(t), json_incref(load)), arg_text(args, "version"), error,
+                  reports_inventory, agent.id) == OK);
     agent_touch(t, &agent, args);
     if (!error && hash && agent.hash && strcmp(hash, agent.hash) == 0)
         agent_confirm_inventory(t, &agent, args);
@@ -269,15 +269,14 @@ enum err op_agent_delete(struct txn *t, const json_t *args, json_t **ret_result,
     if (!agent_take(q, txn_arena(t), &agent))
         return fail(why, ERR_NOT_FOUND, "the agent no longer exists");
     agent_audit(t, "agent.delete", &agent, NULL);
-    return sql_do(t, "UPDATE agent SET uuid = NULL, hostname = NULL, account = '' WHERE id = ?", "i",
-                  agent.id);
+    return sql_run(t, "UPDATE agent SET uuid = NULL, hostname = NULL, account = '' WHERE id = ?", agent.id);
 }
 
 /* The inventories stay, because their workloads are still there. */
 void agents_forget_account(struct txn *t, const char *account)
 {
     if (txn_has(t, FLEET_SCHEMA))
-        check(sql_do(t, "UPDATE agent SET account = '' WHERE account = ?", "s", account) == OK);
+        check(sql_run(t, "UPDATE agent SET account = '' WHERE account = ?", account) == OK);
 }
 
 /* --- agent.sweep --- */
@@ -303,13 +302,13 @@ bool agent_sweep_due(struct meta_reader *r, int64_t now_ms, bool announces)
 /* These three return true if the budget has ended the work. */
 static bool future_dates_expire(struct txn *t)
 {
-    return sql_repeat(
+    return sql_run_repeatedly(
         t,
         "UPDATE agent SET stale_ms = iif(heartbeat_ms > ?1, ?1, stale_ms), "
         "offline_ms = iif(heartbeat_ms > ?1, ?1, offline_ms), heartbeat_ms = min(heartbeat_ms, ?1), "
         "confirmed_ms = min(confirmed_ms, ?1), outdated_ms = min(outdated_ms, ?1) "
         "WHERE id = (SELECT id FROM agent WHERE " IS_DATED_AHEAD ")",
-        "i", txn_now(t));
+        txn_now(t));
 }
 
 static bool offline_agents_announce(struct txn *t)
@@ -321,7 +320,7 @@ static bool offline_agents_announce(struct txn *t)
         struct sql *q = sql_query(t, SELECT_AGENTS "AND " IS_NEWLY_OFFLINE " LIMIT 1", txn_now(t));
         if (!agent_take(q, txn_arena(t), &agent))
             return false;
-        check(sql_do(t, "UPDATE agent SET announced_online = 0 WHERE id = ?", "i", agent.id) == OK);
+        check(sql_run(t, "UPDATE agent SET announced_online = 0 WHERE id = ?", agent.id) == OK);
         agent_audit(t, "agent.offline", &agent,
                     json_pack("{s:s}", "lastHeartbeat", clock_rfc3339(agent.heartbeat_ms, date)));
         if (txn_spent(t))
@@ -336,12 +335,12 @@ static bool deleted_agents_sweep(struct txn *t)
         if (!id)
             return false;
         if (inventory_drop(t, id) || former_uses_drop(t, id) ||
-            sql_repeat(t,
-                       "DELETE FROM workload_threat WHERE (agent_id, reference, type) = "
-                       "(SELECT agent_id, reference, type FROM workload_threat WHERE agent_id = ?)",
-                       "i", id))
+            sql_run_repeatedly(t,
+                               "DELETE FROM workload_threat WHERE (agent_id, reference, type) = "
+                               "(SELECT agent_id, reference, type FROM workload_threat WHERE agent_id = ?)",
+                               id))
             return true;
-        check(sql_do(t, "DELETE FROM agent WHERE id = ?", "i", id) == OK);
+        check(sql_run(t, "DELETE FROM agent WHERE id = ?", id) == OK);
         if (txn_spent(t))
             return true;
     }
@@ -354,8 +353,8 @@ enum err op_agent_sweep(struct txn *t, const json_t *args, json_t **ret_result, 
     is_spent = is_spent || (json_flag_at(args, "announces") && offline_agents_announce(t));
     is_spent = is_spent || deleted_agents_sweep(t);
     is_spent = is_spent || former_uses_expire(t);
-    is_spent = is_spent || sql_repeat(t, "DELETE FROM agent_event WHERE " IS_OLD_EVENT, "ni",
-                                      txn_settled(t) - EVENT_KEPT_MS);
+    is_spent = is_spent || sql_run_repeatedly(t, "DELETE FROM agent_event WHERE " IS_OLD_EVENT, NULL,
+                                              txn_settled(t) - EVENT_KEPT_MS);
     *ret_result = json_pack("{s:b}", "more", is_spent);
     return OK;
 }

@@ -93,12 +93,11 @@ enum err op_agent_policy(struct txn *t, const json_t *args, json_t **ret_result,
     if (!name || !uuid || !json_is_array(rules))
         return fail(why, ERR_BAD_REQUEST, "agent.policy: bad arguments");
     int64_t version = counter_next(t, "agent_policy");
-    check(sql_do(t, "DELETE FROM agent_policy WHERE version <> ?", "i", version) == OK);
-    enum err e =
-        sql_do(t,
-               "INSERT INTO agent_policy (version, uuid, name, rules, agent_count, created_ms) "
-               "SELECT ?, ?, ?, ?, count(uuid), ? FROM agent",
-               "isssi", version, uuid, name, json_text(txn_arena(t), json_incref(rules)), txn_now(t));
+    check(sql_run(t, "DELETE FROM agent_policy WHERE version <> ?", version) == OK);
+    enum err e = sql_run(t,
+                         "INSERT INTO agent_policy (version, uuid, name, rules, agent_count, created_ms) "
+                         "SELECT ?, ?, ?, ?, count(uuid), ? FROM agent",
+                         version, uuid, name, json_text(txn_arena(t), json_incref(rules)), txn_now(t));
     if (e != OK)
         return e;
     policy_take(sql_txn(t, SELECT_POLICY), txn_arena(t), &policy);
@@ -125,22 +124,22 @@ int64_t agent_event_add(struct txn *t, const struct agent *agent, const json_t *
     int64_t id = counter_next(t, "agent_event");
     const char *details = member_text(t, event, "details");
 
-    check(sql_do(t, "UPDATE agent SET event_count = event_count + 1 WHERE id = ?", "i", agent->id) == OK);
-    check(
-        sql_do(t,
-               "INSERT INTO agent_event (id, agent_uuid, position, hostname, is_from_server, type, severity, "
-               "details, source_ip, rule_id, confidence, time_ms, received_ms) "
-               "SELECT ?, uuid, event_count, hostname, ?, ?, ?, ?, ?, ?, ?, min(?, ?), ? FROM agent WHERE id "
-               "= ?",
-               "iissssssiiii", id, (int64_t)is_from_server, json_get_text(event, "type"),
-               json_get_text(event, "severity"), details ? details : "null", arg_text(event, "source_ip"),
-               arg_text(event, "ruleId"), member_text(t, event, "confidence"),
-               arg_int(event, "time_ms", INT64_MAX), txn_now(t), txn_date(t), agent->id) == OK);
-    check(sql_do(t,
-                 "DELETE FROM agent_event WHERE agent_uuid = ? "
-                 "AND position = (SELECT event_count - ? FROM agent WHERE id = ?)",
-                 "sii", agent->uuid, (int64_t)AGENT_EVENTS_KEPT, agent->id) == OK);
-    check(sql_do(t, "DELETE FROM agent_event WHERE id = ?", "i", id - EVENTS_KEPT) == OK);
+    check(sql_run(t, "UPDATE agent SET event_count = event_count + 1 WHERE id = ?", agent->id) == OK);
+    check(sql_run(
+              t,
+              "INSERT INTO agent_event (id, agent_uuid, position, hostname, is_from_server, type, severity, "
+              "details, source_ip, rule_id, confidence, time_ms, received_ms) "
+              "SELECT ?, uuid, event_count, hostname, ?, ?, ?, ?, ?, ?, ?, min(?, ?), ? FROM agent WHERE id "
+              "= ?",
+              id, is_from_server, json_get_text(event, "type"), json_get_text(event, "severity"),
+              details ? details : "null", arg_text(event, "source_ip"), arg_text(event, "ruleId"),
+              member_text(t, event, "confidence"), arg_int(event, "time_ms", INT64_MAX), txn_now(t),
+              txn_date(t), agent->id) == OK);
+    check(sql_run(t,
+                  "DELETE FROM agent_event WHERE agent_uuid = ? "
+                  "AND position = (SELECT event_count - ? FROM agent WHERE id = ?)",
+                  agent->uuid, AGENT_EVENTS_KEPT, agent->id) == OK);
+    check(sql_run(t, "DELETE FROM agent_event WHERE id = ?", id - EVENTS_KEPT) == OK);
     return id;
 }
 

@@ -21,9 +21,8 @@ static bool use_delete(struct txn *t, const char *select, int64_t parameter)
     sql_end(q);
     if (!found)
         return false;
-    check(sql_do(t, "DELETE FROM former_use WHERE image_id = ? AND agent_id = ?", "ii", image_id, agent_id) ==
-          OK);
-    check(sql_do(t, "UPDATE agent SET former_use_count = former_use_count - 1 WHERE id = ?", "i", agent_id) ==
+    check(sql_run(t, "DELETE FROM former_use WHERE image_id = ? AND agent_id = ?", image_id, agent_id) == OK);
+    check(sql_run(t, "UPDATE agent SET former_use_count = former_use_count - 1 WHERE id = ?", agent_id) ==
           OK);
     workload_image_release(t, image_id);
     return true;
@@ -62,17 +61,17 @@ void former_use_note(struct txn *t, int64_t agent_id, int64_t image_id, const ch
     if (has_row(q))
         return;
     int64_t until_ms = txn_date(t) + kept_ms;
-    check(sql_do(t,
-                 "UPDATE former_use SET workload = ?3, kept_until_ms = ?4 "
-                 "WHERE image_id = ?1 AND agent_id = ?2",
-                 "iisi", image_id, agent_id, workload, until_ms) == OK);
+    check(sql_run(t,
+                  "UPDATE former_use SET workload = ?3, kept_until_ms = ?4 "
+                  "WHERE image_id = ?1 AND agent_id = ?2",
+                  image_id, agent_id, workload, until_ms) == OK);
     if (sql_changes(t) > 0 || kept_ms <= 0)
         return;
     room_make(t, agent_id);
-    check(sql_do(t,
-                 "INSERT INTO former_use (image_id, agent_id, workload, kept_until_ms) VALUES (?, ?, ?, ?)",
-                 "iisi", image_id, agent_id, workload, until_ms) == OK);
-    check(sql_do(t, "UPDATE agent SET former_use_count = former_use_count + 1 WHERE id = ?", "i", agent_id) ==
+    check(sql_run(t,
+                  "INSERT INTO former_use (image_id, agent_id, workload, kept_until_ms) VALUES (?, ?, ?, ?)",
+                  image_id, agent_id, workload, until_ms) == OK);
+    check(sql_run(t, "UPDATE agent SET former_use_count = former_use_count + 1 WHERE id = ?", agent_id) ==
           OK);
 }
 

@@ -68,10 +68,9 @@ json_t *reference_names(struct arena *a, const char *path, const json_t *prefixe
 
 /* --- search.c --- */
 
-/* Readers and the leader ask the same questions, so a search has either a reader or a transaction. */
 struct workload_search {
     struct meta_reader *reader;
-    struct txn *txn;
+    struct txn *txn; /* set inside an operation, where `reader` is its txn_reader */
     struct arena *arena;
     bool is_idle;     /* there are no workloads, and no former uses */
     json_t *prefixes; /* {repository id: prefixes for reference_names}, as far as they were needed */
@@ -84,7 +83,6 @@ void workload_search_init(struct workload_search *s);
 void search_with_subjects(struct workload_search *s, int64_t repo_id, const char *path);
 /* For a signature's tag, adds the signed image, unless that is stored under the same name. */
 void search_distant_subject(struct workload_search *s, int64_t repo_id, const char *path);
-struct sql *search_sql(struct workload_search *s, const char *text);
 const json_t *search_prefixes(struct workload_search *s, int64_t repo_id);
 /* Adds the manifests of a proxy that list the blob. */
 void search_blob(struct workload_search *s, int64_t repo_id, const char *name, const char *digest);

@@ -48,20 +48,20 @@ static int64_t image_insert(struct txn *t, const struct inventory_entry *entry)
     struct reference_parts parts = reference_parse(txn_arena(t), entry->image);
     int64_t id = counter_next(t, "workload_image");
 
-    check(sql_do(t,
-                 "INSERT INTO workload_image (id, reference, digest, path, leaf, tag, pinned_digest) "
-                 "VALUES (?, ?, ?, ?, ?, ?, ?)",
-                 "issssss", id, entry->image, entry->digest, parts.path, path_file_name(parts.path),
-                 parts.tag, parts.digest) == OK);
+    check(sql_run(t,
+                  "INSERT INTO workload_image (id, reference, digest, path, leaf, tag, pinned_digest) "
+                  "VALUES (?, ?, ?, ?, ?, ?, ?)",
+                  id, entry->image, entry->digest, parts.path, path_file_name(parts.path), parts.tag,
+                  parts.digest) == OK);
     return id;
 }
 
 void workload_image_release(struct txn *t, int64_t image_id)
 {
-    check(sql_do(t,
-                 "DELETE FROM workload_image WHERE id = ?1 AND NOT " IS_IN_USE
-                 " AND NOT EXISTS (SELECT 1 FROM former_use WHERE image_id = ?1)",
-                 "i", image_id) == OK);
+    check(sql_run(t,
+                  "DELETE FROM workload_image WHERE id = ?1 AND NOT " IS_IN_USE
+                  " AND NOT EXISTS (SELECT 1 FROM former_use WHERE image_id = ?1)",
+                  image_id) == OK);
 }
 
 #define IS_ENTRY "image_id = ?1 AND agent_id = ?2 AND namespace = ?3 AND kind = ?4 AND name = ?5"
@@ -73,15 +73,14 @@ static int64_t entry_put(struct txn *t, int64_t agent_id, const struct inventory
 
     if (!image_id)
         image_id = image_insert(t, entry);
-    check(sql_do(t, "UPDATE workload SET running = ?6 WHERE " IS_ENTRY, "iisssi", image_id, agent_id,
-                 entry->namespace, entry->kind, entry->name, (int64_t)entry->is_running) == OK);
+    check(sql_run(t, "UPDATE workload SET running = ?6 WHERE " IS_ENTRY, image_id, agent_id, entry->namespace,
+                  entry->kind, entry->name, entry->is_running) == OK);
     if (sql_changes(t) > 0)
         return 0;
-    check(sql_do(t,
-                 "INSERT INTO workload (image_id, agent_id, namespace, kind, name, running) "
-                 "VALUES (?, ?, ?, ?, ?, ?)",
-                 "iisssi", image_id, agent_id, entry->namespace, entry->kind, entry->name,
-                 (int64_t)entry->is_running) == OK);
+    check(sql_run(t,
+                  "INSERT INTO workload (image_id, agent_id, namespace, kind, name, running) "
+                  "VALUES (?, ?, ?, ?, ?, ?)",
+                  image_id, agent_id, entry->namespace, entry->kind, entry->name, entry->is_running) == OK);
     return 1;
 }
 
@@ -90,8 +89,8 @@ static int64_t entry_remove(struct txn *t, int64_t agent_id, const struct invent
 {
     int64_t image_id = image_find(t, entry);
 
-    check(sql_do(t, "DELETE FROM workload WHERE " IS_ENTRY, "iisss", image_id, agent_id, entry->namespace,
-                 entry->kind, entry->name) == OK);
+    check(sql_run(t, "DELETE FROM workload WHERE " IS_ENTRY, image_id, agent_id, entry->namespace,
+                  entry->kind, entry->name) == OK);
     int64_t removed = sql_changes(t);
     if (removed)
         former_use_note(t, agent_id, image_id, workload_title(txn_arena(t), entry), kept_ms);
@@ -167,10 +166,10 @@ enum err op_agent_inventory(struct txn *t, const json_t *args, json_t **ret_resu
             return e;
 
     const char *hash = done == json_array_size(changes) ? arg_text(args, "hash") : NULL;
-    check(sql_do(t,
-                 "UPDATE agent SET reports_inventory = 1, revision = revision + 1, workload_count = ?2, "
-                 "inventory_hash = ?3, inventory_ms = iif(?3 IS NULL, inventory_ms, ?4) WHERE id = ?1",
-                 "iisi", agent.id, agent.workload_count, hash, txn_now(t)) == OK);
+    check(sql_run(t,
+                  "UPDATE agent SET reports_inventory = 1, revision = revision + 1, workload_count = ?2, "
+                  "inventory_hash = ?3, inventory_ms = iif(?3 IS NULL, inventory_ms, ?4) WHERE id = ?1",
+                  agent.id, agent.workload_count, hash, txn_now(t)) == OK);
     if (agent.workload_count > count_before && account_is_full(t, agent.account))
         return fail(
             why, ERR_CONFLICT,

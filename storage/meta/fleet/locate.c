@@ -36,7 +36,8 @@ static json_t *image_repositories(struct workload_search *s)
     if (s->repos)
         return s->repos;
     s->repos = json_in(s->arena, json_object());
-    struct sql *q = search_sql(s, "SELECT id, name, type FROM repository WHERE type NOT GLOB '*-group'");
+    struct sql *q =
+        sql_query(s->reader, "SELECT id, name, type FROM repository WHERE type NOT GLOB '*-group'");
     while (sql_row(q)) {
         json_int_t id = sql_int(q, 0);
         if (*type_versions(sql_str(q, 2, NULL)))
@@ -114,11 +115,12 @@ static struct places digest_find(const struct locating *l, const char *digest)
 
     if (!*digest || reached.count)
         return reached;
-    struct sql *q = search_sql(
-        l->search, "SELECT f.repo_id, f.path FROM (SELECT file_id FROM content_image WHERE digest = ?1 UNION "
-                   "SELECT file_id FROM content_blob WHERE digest = ?1 AND is_config = 1) d "
-                   "CROSS JOIN content_file f ON f.id = d.file_id WHERE f.path NOT NULL LIMIT 100");
-    sql_bind(q, "s", digest);
+    struct sql *q =
+        sql_query(l->search->reader,
+                  "SELECT f.repo_id, f.path FROM (SELECT file_id FROM content_image WHERE digest = ?1 UNION "
+                  "SELECT file_id FROM content_blob WHERE digest = ?1 AND is_config = 1) d "
+                  "CROSS JOIN content_file f ON f.id = d.file_id WHERE f.path NOT NULL LIMIT 100",
+                  digest);
     while (sql_row(q)) {
         const json_t *repo = json_object_get(image_repositories(l->search), sql_str(q, 0, NULL));
         const char *path = sql_str(q, 1, l->arena);
@@ -144,12 +146,7 @@ static bool history_has(const struct locating *l, const struct image_place *plac
         strchr(version, ':')
             ? "SELECT 1 FROM tag_change WHERE repo_id = ? AND package = ? AND ? IN (old_digest, new_digest)"
             : "SELECT 1 FROM tag_change WHERE repo_id = ? AND package = ? AND tag = ?";
-    struct sql *q = search_sql(l->search, query);
-
-    sql_bind(q, "iss", place->repo_id, place->name, version);
-    bool found = sql_row(q);
-    sql_end(q);
-    return found;
+    return sql_exists(l->search->reader, query, place->repo_id, place->name, version);
 }
 
 /* A proxy that has evicted an image fetches it again, so only hosted repositories delete. */

@@ -75,10 +75,11 @@ static struct image_need pause_of(struct workload_search *s)
 {
     int64_t now_ms = s->txn ? txn_now(s->txn) : clock_wall_ms();
     struct image_need need = { 0 };
-    struct sql *q = search_sql(s, SELECT_AGENTS "AND reports_inventory AND outdated_ms <= ? "
-                                                "ORDER BY outdated_ms LIMIT 2");
+    struct sql *q = sql_query(s->reader,
+                              SELECT_AGENTS "AND reports_inventory AND outdated_ms <= ? "
+                                            "ORDER BY outdated_ms LIMIT 2",
+                              now_ms);
 
-    sql_bind(q, "i", now_ms);
     if (sql_row(q)) {
         struct agent agent = agent_from_row(q, s->arena);
         const char *problem = agent_inventory_problem(s->arena, &agent, now_ms);
@@ -110,11 +111,7 @@ static struct image_need sandbox_need_of(struct workload_search *s, const char *
 /* NULL: the repository has no images. */
 static const char *image_repository_type(struct workload_search *s, int64_t repo_id)
 {
-    struct sql *q = search_sql(s, "SELECT type FROM repository WHERE id = ?");
-
-    sql_bind(q, "i", repo_id);
-    const char *type = sql_row(q) ? sql_str(q, 0, s->arena) : NULL;
-    sql_end(q);
+    const char *type = sql_text(s->reader, s->arena, "SELECT type FROM repository WHERE id = ?", repo_id);
     return type && *type_versions(type) ? type : NULL;
 }
 
@@ -194,6 +191,7 @@ enum err needed_image_refuses(struct txn *t, int64_t repo_id, const char *path, 
     if (!txn_has(t, FLEET_SCHEMA))
         return OK;
     struct image_need need =
-        need_find(&(struct workload_search){ .txn = t, .arena = txn_arena(t) }, repo_id, path, scope);
+        need_find(&(struct workload_search){ .reader = txn_reader(t), .txn = t, .arena = txn_arena(t) },
+                  repo_id, path, scope);
     return need.summary ? fail(why, ERR_PRECONDITION, "'%.200s' is kept: %s", path, need.summary) : OK;
 }

@@ -14,11 +14,6 @@ enum { RELATIVES_MAX = 1000 }; /* indexes can be nested, and many can share a pl
 
 /* --- a search --- */
 
-struct sql *search_sql(struct workload_search *s, const char *text)
-{
-    return s->txn ? sql_txn(s->txn, text) : sql_read(s->reader, text);
-}
-
 void workload_search_init(struct workload_search *s)
 {
     s->prefixes = json_in(s->arena, json_object());
@@ -26,7 +21,7 @@ void workload_search_init(struct workload_search *s)
     s->is_idle = s->txn ? !txn_has(s->txn, FLEET_SCHEMA) : !agents_ready(s->reader);
     if (s->is_idle)
         return;
-    struct sql *q = search_sql(s, "SELECT 1 FROM workload_image LIMIT 1");
+    struct sql *q = sql_query(s->reader, "SELECT 1 FROM workload_image LIMIT 1");
     s->is_idle = !sql_row(q);
     sql_end(q);
 }
@@ -73,11 +68,12 @@ const json_t *search_prefixes(struct workload_search *s, int64_t repo_id)
         return json_object_get(s->prefixes, key);
     json_t *names = json_object();
     struct sql *q =
-        search_sql(s, "WITH RECURSIVE serving(name) AS (SELECT name FROM repository WHERE id = ? UNION "
-                      "SELECT g.name FROM serving CROSS JOIN repository g CROSS JOIN json_each(g.config, "
-                      "'$.repo.members') m WHERE g.type GLOB '*-group' AND m.value = serving.name) "
-                      "SELECT name FROM serving");
-    sql_bind(q, "i", repo_id);
+        sql_query(s->reader,
+                  "WITH RECURSIVE serving(name) AS (SELECT name FROM repository WHERE id = ? UNION "
+                  "SELECT g.name FROM serving CROSS JOIN repository g CROSS JOIN json_each(g.config, "
+                  "'$.repo.members') m WHERE g.type GLOB '*-group' AND m.value = serving.name) "
+                  "SELECT name FROM serving",
+                  repo_id);
     keys_take(q, names);
     json_object_set_new(s->prefixes, key, names);
     return names;
@@ -95,10 +91,9 @@ static bool path_ends_with_name(struct arena *a, const char *path, const char *n
 /* True if the folder before the name is one of our repositories of images. */
 static bool path_names_repository(struct workload_search *s, const char *path, const char *name)
 {
-    struct sql *q =
-        search_sql(s, "SELECT type FROM repository WHERE '/' || ?1 GLOB '*/' || name || '/' || ?2");
+    struct sql *q = sql_query(
+        s->reader, "SELECT type FROM repository WHERE '/' || ?1 GLOB '*/' || name || '/' || ?2", path, name);
 
-    sql_bind(q, "ss", path, name);
     bool found = sql_row(q) && *type_versions(sql_str(q, 0, NULL));
     sql_end(q);
     return found;
@@ -129,8 +124,7 @@ static json_t *relatives_find(struct workload_search *s, struct arena *a, const 
     /* New keys come last, so the loop visits them too. */
     for (void *at = json_object_iter(found); at && json_object_size(found) < RELATIVES_MAX;
          at = json_object_iter_next(found, at)) {
-        struct sql *q = search_sql(s, step);
-        sql_bind(q, "is", repo_id, json_object_iter_key(at));
+        struct sql *q = sql_query(s->reader, step, repo_id, json_object_iter_key(at));
         keys_take(q, found);
     }
     return found;
@@ -150,7 +144,7 @@ struct image_identity image_identify(struct workload_search *s, struct arena *a,
         if (!name.digest)
             continue;
         json_object_set_new(identity.digests, name.digest, json_null());
-        struct sql *q = search_sql(s, SELECT_TAGS);
+        struct sql *q = sql_read(s->reader, SELECT_TAGS);
         manifest_tags_bind(q, a, &name);
         while (sql_row(q))
             json_object_set_new(identity.tags, path_file_name(sql_str(q, 0, NULL)), json_null());
@@ -158,10 +152,10 @@ struct image_identity image_identify(struct workload_search *s, struct arena *a,
     }
     json_object_foreach (platforms, path, unused) {
         json_object_set_new(identity.digests, manifest_name_of(a, repo_id, path).digest, json_null());
-        struct sql *q =
-            search_sql(s, "SELECT b.digest FROM content_file f CROSS JOIN content_blob b "
-                          "ON b.file_id = f.id WHERE f.repo_id = ? AND f.path = ? AND b.is_config");
-        sql_bind(q, "is", repo_id, path);
+        struct sql *q = sql_query(s->reader,
+                                  "SELECT b.digest FROM content_file f CROSS JOIN content_blob b "
+                                  "ON b.file_id = f.id WHERE f.repo_id = ? AND f.path = ? AND b.is_config",
+                                  repo_id, path);
         keys_take(q, identity.digests);
     }
     json_object_del(identity.indexes, manifest);
@@ -171,22 +165,18 @@ struct image_identity image_identify(struct workload_search *s, struct arena *a,
 const char *search_manifest_of_tag(struct workload_search *s, struct arena *a, int64_t repo_id,
                                    const char *tag_path)
 {
-    struct sql *q = search_sql(s, SELECT_MANIFEST_OF_TAG);
-
-    sql_bind(q, "is", repo_id, tag_path);
-    const char *manifest = sql_row(q) ? sql_str(q, 0, a) : NULL;
-    sql_end(q);
-    return manifest;
+    return sql_text(s->reader, a, SELECT_MANIFEST_OF_TAG, repo_id, tag_path);
 }
 
 /* --- adding images --- */
 
 static void digest_search(struct workload_search *s, const char *digest)
 {
-    struct sql *q = search_sql(s, "SELECT id FROM workload_image WHERE digest = ?1 "
-                                  "UNION ALL SELECT id FROM workload_image WHERE pinned_digest = ?1");
+    struct sql *q = sql_query(s->reader,
+                              "SELECT id FROM workload_image WHERE digest = ?1 "
+                              "UNION ALL SELECT id FROM workload_image WHERE pinned_digest = ?1",
+                              digest);
 
-    sql_bind(q, "s", digest);
     while (sql_row(q))
         match_add(s, sql_int(q, 0), true);
     sql_end(q);
@@ -195,10 +185,11 @@ static void digest_search(struct workload_search *s, const char *digest)
 /* A pull ignores the tag of a reference that also has a digest. */
 static void tag_search(struct workload_search *s, int64_t repo_id, const char *name, const char *tag)
 {
-    struct sql *q = search_sql(s, "SELECT id, path, digest = '' FROM workload_image INDEXED BY "
-                                  "workload_image_by_name WHERE leaf = ? AND tag = ? AND pinned_digest = ''");
+    struct sql *q = sql_query(s->reader,
+                              "SELECT id, path, digest = '' FROM workload_image INDEXED BY "
+                              "workload_image_by_name WHERE leaf = ? AND tag = ? AND pinned_digest = ''",
+                              path_file_name(name), tag);
 
-    sql_bind(q, "ss", path_file_name(name), tag);
     while (sql_row(q))
         if (path_reaches(s, sql_str(q, 1, NULL), repo_id, name))
             match_add(s, sql_int(q, 0), sql_int(q, 2) != 0);
@@ -208,14 +199,14 @@ static void tag_search(struct workload_search *s, int64_t repo_id, const char *n
 /* Until the leader has read a manifest, any blob of the image can be its configuration. */
 static void unread_search(struct workload_search *s, int64_t repo_id, const char *name, const char *manifest)
 {
-    struct sql *q = search_sql(
-        s,
+    struct sql *q = sql_query(
+        s->reader,
         "SELECT i.id FROM (SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM content_file WHERE repo_id = ?1 "
         "AND path = ?2 AND due_ms IS NULL)) CROSS JOIN workload_image i INDEXED BY workload_image_by_name "
         "CROSS JOIN artifact a WHERE i.leaf IN (?4, '') AND a.repo_id = ?1 AND a.path = ?3 || '/_blobs/' || "
-        "replace(iif(i.digest = '', i.pinned_digest, i.digest), ':', '/')");
+        "replace(iif(i.digest = '', i.pinned_digest, i.digest), ':', '/')",
+        repo_id, manifest, name, path_file_name(name));
 
-    sql_bind(q, "isss", repo_id, manifest, name, path_file_name(name));
     while (sql_row(q))
         match_add(s, sql_int(q, 0), false);
     sql_end(q);
@@ -258,11 +249,12 @@ void workload_search_digest(struct workload_search *s, const char *digest)
     if (s->is_idle)
         return;
     digest_search(s, digest);
-    struct sql *q = search_sql(
-        s, "SELECT f.repo_id, f.path FROM (SELECT file_id FROM content_image WHERE digest = ?1 UNION "
-           "SELECT file_id FROM content_blob WHERE digest = ?1) d "
-           "CROSS JOIN content_file f ON f.id = d.file_id WHERE f.path NOT NULL");
-    sql_bind(q, "s", digest);
+    struct sql *q =
+        sql_query(s->reader,
+                  "SELECT f.repo_id, f.path FROM (SELECT file_id FROM content_image WHERE digest = ?1 UNION "
+                  "SELECT file_id FROM content_blob WHERE digest = ?1) d "
+                  "CROSS JOIN content_file f ON f.id = d.file_id WHERE f.path NOT NULL",
+                  digest);
     while (sql_row(q))
         workload_search_file(s, sql_int(q, 0), sql_str(q, 1, NULL));
     sql_end(q);
@@ -294,23 +286,18 @@ void search_distant_subject(struct workload_search *s, int64_t repo_id, const ch
 
     if (!digest)
         return;
-    struct sql *q = search_sql(s, "SELECT 1 FROM artifact WHERE repo_id = ? AND path = ?");
-    sql_bind(q, "is", repo_id, image_reference_path(s->arena, tag.package, digest));
-    bool is_beside_it = sql_row(q);
-    sql_end(q);
+    bool is_beside_it = sql_exists(s->reader, "SELECT 1 FROM artifact WHERE repo_id = ? AND path = ?",
+                                   repo_id, image_reference_path(s->arena, tag.package, digest));
     if (!is_beside_it)
         workload_search_digest(s, digest);
 }
 
 static bool is_attachment(struct workload_search *s, int64_t repo_id, const char *manifest)
 {
-    struct sql *q = search_sql(s, "SELECT 1 FROM content_file WHERE repo_id = ? AND path = ? "
-                                  "AND kind = '" CONTENT_OTHER "'");
-
-    sql_bind(q, "is", repo_id, manifest);
-    bool found = sql_row(q);
-    sql_end(q);
-    return found;
+    return sql_exists(s->reader,
+                      "SELECT 1 FROM content_file WHERE repo_id = ? AND path = ? "
+                      "AND kind = '" CONTENT_OTHER "'",
+                      repo_id, manifest);
 }
 
 /* A proxy does not record the subjects of referrers, so these count for every image of their name. */
@@ -327,7 +314,7 @@ static void subjects_add(struct workload_search *s, struct arena *a, int64_t rep
         return;
     }
     struct manifest_name name = manifest_name_of(a, repo_id, path);
-    struct sql *q = search_sql(s, SELECT_TAGS);
+    struct sql *q = sql_read(s->reader, SELECT_TAGS);
     manifest_tags_bind(q, a, &name);
     while (sql_row(q))
         has_subject |= tag_subject_add(a, sql_str(q, 0, a), subjects);
@@ -358,12 +345,13 @@ void search_blob(struct workload_search *s, int64_t repo_id, const char *name, c
 {
     if (s->is_idle)
         return;
-    struct sql *q = search_sql(
-        s, "SELECT path FROM (SELECT f.repo_id, f.path FROM content_blob b CROSS JOIN content_file f "
-           "ON f.id = b.file_id WHERE b.digest = ?3 UNION ALL SELECT repo_id, path FROM content_file "
-           "INDEXED BY content_file_due WHERE due_ms IS NOT NULL) "
-           "WHERE +repo_id = ?1 AND instr(path, ?2 || '" MANIFESTS "') = 1");
-    sql_bind(q, "iss", repo_id, name, digest);
+    struct sql *q =
+        sql_query(s->reader,
+                  "SELECT path FROM (SELECT f.repo_id, f.path FROM content_blob b CROSS JOIN content_file f "
+                  "ON f.id = b.file_id WHERE b.digest = ?3 UNION ALL SELECT repo_id, path FROM content_file "
+                  "INDEXED BY content_file_due WHERE due_ms IS NOT NULL) "
+                  "WHERE +repo_id = ?1 AND instr(path, ?2 || '" MANIFESTS "') = 1",
+                  repo_id, name, digest);
     while (sql_row(q))
         search_with_subjects(s, repo_id, sql_str(q, 0, NULL));
     sql_end(q);
@@ -384,10 +372,11 @@ bool workload_search_package(struct workload_search *s, const struct block_subje
         return false;
     const struct meta_format *rules = package_rules(s->arena, wanted->kind, wanted->key);
     json_t *repos = json_in(s->arena, json_object());
-    keys_take(search_sql(s, "SELECT name FROM repository"), repos);
-    struct sql *q = search_sql(s, "SELECT id, path, tag, digest, pinned_digest FROM workload_image "
-                                  "WHERE leaf = ? AND " IS_IN_USE);
-    sql_bind(q, "s", path_file_name(wanted->key));
+    keys_take(sql_read(s->reader, "SELECT name FROM repository"), repos);
+    struct sql *q = sql_query(s->reader,
+                              "SELECT id, path, tag, digest, pinned_digest FROM workload_image "
+                              "WHERE leaf = ? AND " IS_IN_USE,
+                              path_file_name(wanted->key));
     for (arena_init(&a); sql_row(q); arena_reset(&a)) {
         if (!path_has_name(&a, sql_str(q, PATH, NULL), wanted->key, repos))
             continue;
@@ -408,8 +397,8 @@ void workload_search_name(struct workload_search *s, int64_t repo_id, const char
 {
     if (s->is_idle)
         return;
-    struct sql *q = search_sql(s, "SELECT id, path FROM workload_image WHERE leaf = ?");
-    sql_bind(q, "s", path_file_name(name));
+    struct sql *q =
+        sql_query(s->reader, "SELECT id, path FROM workload_image WHERE leaf = ?", path_file_name(name));
     while (sql_row(q))
         if (path_reaches(s, sql_str(q, 1, NULL), repo_id, name))
             match_add(s, sql_int(q, 0), true);
@@ -419,23 +408,15 @@ void workload_search_name(struct workload_search *s, int64_t repo_id, const char
 /* True if the folder has files of the image `name`. */
 static bool folder_has_image(struct workload_search *s, int64_t repo_id, const char *folder, const char *name)
 {
-    struct sql *q = search_sql(s, "SELECT 1 FROM artifact WHERE repo_id = ?1 AND path > ?3 || '/_' "
-                                  "AND path < ?3 || '/`' AND (?2 = '' OR instr(path, ?2 || '/') = 1)");
-
-    sql_bind(q, "iss", repo_id, folder, name);
-    bool found = sql_row(q);
-    sql_end(q);
-    return found;
+    return sql_exists(s->reader,
+                      "SELECT 1 FROM artifact WHERE repo_id = ?1 AND path > ?3 || '/_' "
+                      "AND path < ?3 || '/`' AND (?2 = '' OR instr(path, ?2 || '/') = 1)",
+                      repo_id, folder, name);
 }
 
 static bool is_group(struct workload_search *s, int64_t repo_id)
 {
-    struct sql *q = search_sql(s, "SELECT 1 FROM repository WHERE id = ? AND type GLOB '*-group'");
-
-    sql_bind(q, "i", repo_id);
-    bool found = sql_row(q);
-    sql_end(q);
-    return found;
+    return sql_exists(s->reader, "SELECT 1 FROM repository WHERE id = ? AND type GLOB '*-group'", repo_id);
 }
 
 /* A group has no files, but the workloads that pull through it need it too. */
@@ -450,8 +431,9 @@ void workload_search_folder(struct workload_search *s, int64_t repo_id, const ch
     bool is_whole_group = !*folder && is_group(s, repo_id);
     const char *part = strstr(folder, "/_");
     const char *image = arena_strndup(s->arena, folder, part ? (size_t)(part - folder) : strlen(folder));
-    struct sql *q = search_sql(s, "SELECT id, path FROM workload_image WHERE instr('library/' || path, ?)");
-    sql_bind(q, "s", path_file_name(image));
+    struct sql *q =
+        sql_query(s->reader, "SELECT id, path FROM workload_image WHERE instr('library/' || path, ?)",
+                  path_file_name(image));
     for (arena_init(&a); sql_row(q); arena_reset(&a)) {
         json_t *names = reference_names(&a, sql_str(q, 1, NULL), search_prefixes(s, repo_id));
         json_object_foreach (names, name, is_named)

@@ -35,9 +35,9 @@ uint64_t workload_threats_stamp(struct meta_reader *r)
     if (!agents_ready(r))
         return 0;
     struct sql *q =
-        sql_read(r, "SELECT json_array(count(*), sum(revision), (SELECT max(id) FROM tag_change), "
-                    "(SELECT max(version) FROM agent_policy)), count(*) FROM agent "
-                    "WHERE revision > 0 AND uuid NOT NULL");
+        sql_query(r, "SELECT json_array(count(*), sum(revision), (SELECT max(id) FROM tag_change), "
+                     "(SELECT max(version) FROM agent_policy)), count(*) FROM agent "
+                     "WHERE revision > 0 AND uuid NOT NULL");
     uint64_t stamp = sql_row(q) && sql_int(q, 1) > 0 ? hash_text(sql_str(q, 0, NULL)) : 0;
     sql_end(q);
     return stamp;
@@ -96,11 +96,11 @@ static void threat_raise(struct txn *t, const json_t *change)
     if (sql_row(q))
         agent = agent_from_row(q, txn_arena(t));
     sql_end(q);
-    if (!agent.id || sql_do(t,
-                            "INSERT INTO workload_threat (agent_id, reference, type, reason, since_ms) "
-                            "VALUES (?, ?, ?, ?, ?)",
-                            "isssi", agent.id, json_get_text(change, "image"), type,
-                            json_get_text(change, "reason"), txn_now(t)) != OK)
+    if (!agent.id || sql_run(t,
+                             "INSERT INTO workload_threat (agent_id, reference, type, reason, since_ms) "
+                             "VALUES (?, ?, ?, ?, ?)",
+                             agent.id, json_get_text(change, "image"), type, json_get_text(change, "reason"),
+                             txn_now(t)) != OK)
         return;
     json_t *details = json_in(txn_arena(t), json_deep_copy(change));
     json_object_del(details, "do");
@@ -123,12 +123,12 @@ enum err op_agent_threats(struct txn *t, const json_t *args, json_t **ret_result
         if (strcmp(what, "raise") == 0)
             threat_raise(t, change);
         else if (strcmp(what, "end") == 0)
-            check(sql_do(t, "DELETE FROM workload_threat WHERE agent_id = ? AND reference = ? AND type = ?",
-                         "iss", arg_int(change, "agent_id", 0), arg_text(change, "image"),
-                         arg_text(change, "type")) == OK);
+            check(sql_run(t, "DELETE FROM workload_threat WHERE agent_id = ? AND reference = ? AND type = ?",
+                          arg_int(change, "agent_id", 0), arg_text(change, "image"),
+                          arg_text(change, "type")) == OK);
         else if (strcmp(what, "hosted") == 0)
-            check(sql_do(t, "UPDATE workload_image SET was_hosted = 1 WHERE id = ?", "i",
-                         arg_int(change, "image_id", 0)) == OK);
+            check(sql_run(t, "UPDATE workload_image SET was_hosted = 1 WHERE id = ?",
+                          arg_int(change, "image_id", 0)) == OK);
         else
             return fail(why, ERR_BAD_REQUEST, "agent.threats: bad change");
     }

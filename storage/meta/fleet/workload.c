@@ -57,16 +57,16 @@ struct workload_totals workload_search_list(struct workload_search *s, const str
     if (json_object_size(s->matches) == 0)
         return totals;
     const char *matches = matches_text(s);
-    struct sql *q =
-        search_sql(s, "SELECT count(*), sum(w.running AND m.value), count(DISTINCT a.id) " OF_MATCHES);
-    sql_bind(q, "s", matches);
+    struct sql *q = sql_query(
+        s->reader, "SELECT count(*), sum(w.running AND m.value), count(DISTINCT a.id) " OF_MATCHES, matches);
     if (sql_row(q))
         totals = (struct workload_totals){ sql_int(q, 0), sql_int(q, 1), sql_int(q, 2) };
     sql_end(q);
-    q = search_sql(s, SELECT_WORKLOADS("w.running AND m.value") OF_MATCHES
-                   "ORDER BY is_running DESC, a.hostname, w.namespace, w.name, w.kind, i.id "
-                   "LIMIT ?2 OFFSET ?3");
-    sql_bind(q, "sii", matches, page->limit, page->offset);
+    q = sql_query(s->reader,
+                  SELECT_WORKLOADS("w.running AND m.value") OF_MATCHES
+                  "ORDER BY is_running DESC, a.hostname, w.namespace, w.name, w.kind, i.id "
+                  "LIMIT ?2 OFFSET ?3",
+                  matches, page->limit, page->offset);
     page_read(q, s->matches, page);
     return totals;
 }
@@ -75,8 +75,8 @@ void search_sample(struct workload_search *s, const struct workload_page *page)
 {
     if (json_object_size(s->matches) == 0)
         return;
-    struct sql *q = search_sql(s, SELECT_WORKLOADS("w.running AND m.value") OF_MATCHES "LIMIT ?2");
-    sql_bind(q, "si", matches_text(s), page->limit);
+    struct sql *q = sql_query(s->reader, SELECT_WORKLOADS("w.running AND m.value") OF_MATCHES "LIMIT ?2",
+                              matches_text(s), page->limit);
     page_read(q, s->matches, page);
 }
 
@@ -86,11 +86,12 @@ struct former_use search_former_use(struct workload_search *s)
 
     if (json_object_size(s->matches) == 0)
         return use;
-    struct sql *q = search_sql(s, "SELECT f.workload, a.hostname, f.kept_until_ms FROM json_each(?) m "
-                                  "CROSS JOIN former_use f ON f.image_id = CAST(m.key AS INTEGER) "
-                                  "CROSS JOIN agent a ON a.id = f.agent_id AND a.uuid NOT NULL "
-                                  "ORDER BY f.kept_until_ms DESC LIMIT 1");
-    sql_bind(q, "s", matches_text(s));
+    struct sql *q = sql_query(s->reader,
+                              "SELECT f.workload, a.hostname, f.kept_until_ms FROM json_each(?) m "
+                              "CROSS JOIN former_use f ON f.image_id = CAST(m.key AS INTEGER) "
+                              "CROSS JOIN agent a ON a.id = f.agent_id AND a.uuid NOT NULL "
+                              "ORDER BY f.kept_until_ms DESC LIMIT 1",
+                              matches_text(s));
     if (sql_row(q))
         use = (struct former_use){ sql_str(q, 0, s->arena), sql_str(q, 1, s->arena), sql_int(q, 2) };
     sql_end(q);

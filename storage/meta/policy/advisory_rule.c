@@ -196,9 +196,9 @@ unsigned waivers_list(struct meta_reader *r, struct arena *a, struct waiver **re
     *ret = NULL;
     if (!reader_has(r, "waiver"))
         return 0;
-    struct sql *q = sql_read(r, "SELECT w.id, w.created_ms, w.until_ms, w.advisory, w.reason, w.created_by, "
-                                "r.name FROM waiver w LEFT JOIN repository r ON r.id = w.repo_id "
-                                "WHERE w.repo_id = 0 OR r.id IS NOT NULL ORDER BY w.id DESC");
+    struct sql *q = sql_query(r, "SELECT w.id, w.created_ms, w.until_ms, w.advisory, w.reason, w.created_by, "
+                                 "r.name FROM waiver w LEFT JOIN repository r ON r.id = w.repo_id "
+                                 "WHERE w.repo_id = 0 OR r.id IS NOT NULL ORDER BY w.id DESC");
     while (sql_row(q)) {
         *ret = arena_grow(a, *ret, count, sizeof **ret);
         (*ret)[count++] = (struct waiver){ .id = sql_int(q, 0),
@@ -231,12 +231,12 @@ enum err op_waiver_add(struct txn *t, const json_t *args, json_t **ret_result, s
         return fail(why, ERR_BAD_REQUEST, "the limit of %d waivers has been reached; remove some first",
                     WAIVERS_MAX);
     int64_t id = counter_next(t, "waiver");
-    check(sql_do(t, "DELETE FROM waiver WHERE advisory = ? AND repo_id = ?", "si", advisory, repo_id) == OK);
-    check(sql_do(t,
-                 "INSERT INTO waiver (id, advisory, repo_id, reason, until_ms, created_ms, created_by) "
-                 "VALUES (?, ?, ?, ?, ?, ?, ?)",
-                 "isisiis", id, advisory, repo_id, reason, arg_int(args, "until_ms", 0), txn_now(t),
-                 arg_text(args, "by")) == OK);
+    check(sql_run(t, "DELETE FROM waiver WHERE advisory = ? AND repo_id = ?", advisory, repo_id) == OK);
+    check(sql_run(t,
+                  "INSERT INTO waiver (id, advisory, repo_id, reason, until_ms, created_ms, created_by) "
+                  "VALUES (?, ?, ?, ?, ?, ?, ?)",
+                  id, advisory, repo_id, reason, arg_int(args, "until_ms", 0), txn_now(t),
+                  arg_text(args, "by")) == OK);
     *ret_result = json_pack("{s:I}", "id", (json_int_t)id);
     return OK;
 }
@@ -245,6 +245,6 @@ enum err op_waiver_remove(struct txn *t, const json_t *args, json_t **ret_result
 {
     int64_t id = arg_int(args, "id", 0);
 
-    check(sql_do(t, "DELETE FROM waiver WHERE id = ?", "i", id) == OK);
+    check(sql_run(t, "DELETE FROM waiver WHERE id = ?", id) == OK);
     return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "waiver %lld not found", (long long)id);
 }

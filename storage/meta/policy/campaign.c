@@ -11,17 +11,17 @@
 void campaign_labels_keep(struct txn *t, const struct block_subject *subject)
 {
     if (txn_has(t, CAMPAIGN_MEMBERS_SCHEMA))
-        check(sql_do(t,
-                     "INSERT INTO kept_campaign_label SELECT * FROM campaign_member" OF_SUBJECT
-                     " ON CONFLICT DO UPDATE SET created_ms = max(created_ms, excluded.created_ms)",
-                     "sss", subject->kind, subject->key, subject->versions) == OK);
+        check(sql_run(t,
+                      "INSERT INTO kept_campaign_label SELECT * FROM campaign_member" OF_SUBJECT
+                      " ON CONFLICT DO UPDATE SET created_ms = max(created_ms, excluded.created_ms)",
+                      subject->kind, subject->key, subject->versions) == OK);
 }
 
 void campaign_labels_forget(struct txn *t, const struct block_subject *subject, const char *source)
 {
     if (txn_has(t, CAMPAIGN_MEMBERS_SCHEMA))
-        check(sql_do(t, "DELETE FROM kept_campaign_label" OF_SUBJECT " AND source = ?", "ssss", subject->kind,
-                     subject->key, subject->versions, source) == OK);
+        check(sql_run(t, "DELETE FROM kept_campaign_label" OF_SUBJECT " AND source = ?", subject->kind,
+                      subject->key, subject->versions, source) == OK);
 }
 
 /* --- the campaigns of a block --- */
@@ -37,7 +37,7 @@ static json_t *names_read(struct sql *q, struct arena *a, int64_t block_id)
 {
     json_t *names = json_in(a, json_array());
 
-    sql_bind(q, "i", block_id);
+    sql_with(q, block_id);
     while (sql_row(q))
         json_array_append_new(names, json_string(sql_str(q, 0, NULL)));
     sql_end(q);
@@ -63,7 +63,7 @@ json_t *block_campaigns_read(struct meta_reader *r, struct arena *a, int64_t blo
 static void block_label_set(struct txn *t, int64_t block_id, const char *name)
 {
     if (txn_has(t, THREAT_LABELS_SCHEMA))
-        check(sql_do(t, "UPDATE block SET campaign = ? WHERE id = ?", "si", name, block_id) == OK);
+        check(sql_run(t, "UPDATE block SET campaign = ? WHERE id = ?", name, block_id) == OK);
 }
 
 enum err block_campaigns_add(struct txn *t, int64_t block_id, const struct block_subject *subject,

@@ -75,23 +75,24 @@ bool deleted_repository_keep(struct txn *t, int64_t repo_id)
     if (!keeping->period_ms || !txn_has(t, DELETION_SCHEMA))
         return false;
     int64_t id = deletion_begin(t, repo_id, NULL);
-    check(sql_do(t, "UPDATE deletion SET is_of_repository = true WHERE id = ?", "i", id) == OK);
-    check(sql_do(t,
-                 "UPDATE deletion SET files = artifact_count, kept_files = artifact_count, bytes = s.bytes "
-                 "FROM repository_stats s WHERE id = ? AND s.repo_id = deletion.repo_id",
-                 "i", id) == OK);
+    check(sql_run(t, "UPDATE deletion SET is_of_repository = true WHERE id = ?", id) == OK);
+    check(sql_run(t,
+                  "UPDATE deletion SET files = artifact_count, kept_files = artifact_count, bytes = s.bytes "
+                  "FROM repository_stats s WHERE id = ? AND s.repo_id = deletion.repo_id",
+                  id) == OK);
     /* A purge takes the files of its earlier deletions too. */
-    check(sql_do(t, "UPDATE deletion SET kept_files = kept_files + ? WHERE id = ?", "ii",
-                 repository_usage_get(txn_reader(t), repo_id).deleted_files, id) == OK);
+    check(sql_run(t, "UPDATE deletion SET kept_files = kept_files + ? WHERE id = ?",
+                  repository_usage_get(txn_reader(t), repo_id).deleted_files, id) == OK);
     const char *name = sql_text(t, txn_arena(t), "SELECT name FROM repository WHERE id = ?", repo_id);
-    check(sql_do(t,
-                 "INSERT INTO deleted_repository SELECT id, ?2, ?3, storage, config, created_ms, created_by, "
-                 "(SELECT json_group_array(json_object('group_id', g.id, 'position', m.key, 'takes_uploads', "
-                 "g.config ->> '$.repo.upload_to' IS r.name)) FROM repository g, "
-                 "json_each(g.config, '$.repo.members') m WHERE m.value = r.name), ?4, ?5 "
-                 "FROM repository r WHERE id = ?1",
-                 "iiisi", repo_id, id, txn_date(t) + keeping->period_ms, webhooks_deleted_name(t, name),
-                 summaries_cursor(txn_reader(t))) == OK);
+    check(
+        sql_run(t,
+                "INSERT INTO deleted_repository SELECT id, ?2, ?3, storage, config, created_ms, created_by, "
+                "(SELECT json_group_array(json_object('group_id', g.id, 'position', m.key, 'takes_uploads', "
+                "g.config ->> '$.repo.upload_to' IS r.name)) FROM repository g, "
+                "json_each(g.config, '$.repo.members') m WHERE m.value = r.name), ?4, ?5 "
+                "FROM repository r WHERE id = ?1",
+                repo_id, id, txn_date(t) + keeping->period_ms, webhooks_deleted_name(t, name),
+                summaries_cursor(txn_reader(t))) == OK);
     return true;
 }
 
@@ -104,7 +105,7 @@ void deleted_repository_release(struct txn *t, int64_t deletion_id)
 
     if (!repo_id)
         return;
-    check(sql_do(t, "UPDATE deletion SET kept_files = 0 WHERE id = ?", "i", deletion_id) == OK);
+    check(sql_run(t, "UPDATE deletion SET kept_files = 0 WHERE id = ?", deletion_id) == OK);
     repository_discard(t, repo_id);
 }
 
@@ -166,8 +167,8 @@ static void group_rejoin(struct txn *t, const char *name, const json_t *membersh
         json_object_set_new(settings, "upload_to", json_string(name));
     char *text = json_dumps(config, JSON_COMPACT | JSON_SORT_KEYS);
     check(text != NULL);
-    check(sql_do(t, "UPDATE repository SET config = ?, updated_ms = ? WHERE id = ?", "sii", text, txn_now(t),
-                 arg_int(membership, "group_id", 0)) == OK);
+    check(sql_run(t, "UPDATE repository SET config = ?, updated_ms = ? WHERE id = ?", text, txn_now(t),
+                  arg_int(membership, "group_id", 0)) == OK);
     free(text);
 }
 
@@ -214,16 +215,16 @@ enum err op_repo_restore(struct txn *t, const json_t *args, json_t **ret_result,
     if (e != OK)
         return e;
     int64_t repo_id = kept.deletion.repo_id;
-    check(
-        sql_do(t,
-               "INSERT INTO repository (id, name, type, storage, config, created_ms, updated_ms, created_by, "
-               "updated_by) SELECT repo_id, ?, ?, storage, config, created_ms, ?, created_by, ? "
-               "FROM deleted_repository WHERE repo_id = ?",
-               "ssisi", name, kept.deletion.type, txn_now(t), arg_text(args, "by"), repo_id) == OK);
+    check(sql_run(
+              t,
+              "INSERT INTO repository (id, name, type, storage, config, created_ms, updated_ms, created_by, "
+              "updated_by) SELECT repo_id, ?, ?, storage, config, created_ms, ?, created_by, ? "
+              "FROM deleted_repository WHERE repo_id = ?",
+              name, kept.deletion.type, txn_now(t), arg_text(args, "by"), repo_id) == OK);
     summaries_rewind(
         t, sql_number(t, "DELETE FROM deleted_repository WHERE repo_id = ? RETURNING summaries_cursor",
                       repo_id));
-    check(sql_do(t, "UPDATE deletion SET kept_files = 0 WHERE id = ?", "i", kept.deletion.id) == OK);
+    check(sql_run(t, "UPDATE deletion SET kept_files = 0 WHERE id = ?", kept.deletion.id) == OK);
     deletion_end(t, kept.deletion.id, DELETION_UNDONE);
     stats_add(t, repo_id, kept.deletion.files, kept.deletion.bytes);
     retention_note_change(t, repo_id, NULL, kept.config); /* Its rules wait, as new ones do. */

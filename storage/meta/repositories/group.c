@@ -68,7 +68,7 @@ static void name_visit(struct group_walk *w, const char *name)
     struct group *g = &w->group;
 
     texts_add(w->arena, &g->names, name);
-    sql_bind(q, "s", name);
+    sql_with(q, name);
     if (sql_row(q)) {
         const char *type = sql_str(q, 1, NULL);
         bool is_group = type[type_format_length(type)] && !type_is_proxy(type);

@@ -126,13 +126,13 @@ enum err op_storage_claim(struct txn *t, const json_t *args, json_t **ret_result
                                   json_get_text(args, "previous"));
     if (is_outdated)
         return fail(why, ERR_CONFLICT, "another leader has renewed the storage's ownership marker");
-    check(sql_do(t,
-                 "INSERT INTO storage_claim (store, subject, alias_created_ms, " COLUMNS ") "
-                 "VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9) "
-                 "ON CONFLICT DO UPDATE SET (alias_created_ms, " COLUMNS ") = (?3, ?4, ?5, ?6, ?7, ?8, ?9)",
-                 "siiiiisss", store, subject, created_ms, arg_int(args, "state", 0),
-                 arg_int(args, "epoch", 0), arg_int(args, "takeover", 0), marker,
-                 json_get_text(args, "previous"), json_get_text(args, "rival")) == OK);
+    check(sql_run(t,
+                  "INSERT INTO storage_claim (store, subject, alias_created_ms, " COLUMNS ") "
+                  "VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9) "
+                  "ON CONFLICT DO UPDATE SET (alias_created_ms, " COLUMNS ") = (?3, ?4, ?5, ?6, ?7, ?8, ?9)",
+                  store, subject, created_ms, arg_int(args, "state", 0), arg_int(args, "epoch", 0),
+                  arg_int(args, "takeover", 0), marker, json_get_text(args, "previous"),
+                  json_get_text(args, "rival")) == OK);
     return json_flag_at(args, "becomes_copy") ? become_copy(t, arg_int(args, "takeover", 0), why) : OK;
 }
 

@@ -43,7 +43,7 @@ static const char *config_digest(struct txn *t, const json_t *sealed)
 /* Returns the id of the key's row, or 0. */
 static int64_t key_find(struct txn *t, const char *digest)
 {
-    struct sql *q = sql_txn(t, "SELECT id, digest FROM storage_key");
+    struct sql *q = sql_query(t, "SELECT id, digest FROM storage_key");
     int64_t id = 0;
 
     while (!id && sql_row(q))
@@ -60,12 +60,12 @@ static int64_t key_remember(struct txn *t, const char *digest)
 
     if (id)
         return id;
-    check(sql_do(t,
-                 "DELETE FROM storage_key AS k WHERE ?1 <= (SELECT count(*) FROM storage_key "
-                 "WHERE id > k.id AND is_from_settings = k.is_from_settings)",
-                 "i", (int64_t)KEYS_KEPT) == OK);
-    check(sql_do(t, "INSERT INTO storage_key (digest, is_from_settings) VALUES (?, 0)", "s",
-                 seal(txn_arena(t), txn_seal_key(t), STORAGE_KEY_AAD, digest, strlen(digest))) == OK);
+    check(sql_run(t,
+                  "DELETE FROM storage_key AS k WHERE ?1 <= (SELECT count(*) FROM storage_key "
+                  "WHERE id > k.id AND is_from_settings = k.is_from_settings)",
+                  KEYS_KEPT) == OK);
+    check(sql_run(t, "INSERT INTO storage_key (digest, is_from_settings) VALUES (?, 0)",
+                  seal(txn_arena(t), txn_seal_key(t), STORAGE_KEY_AAD, digest, strlen(digest))) == OK);
     return sql_last_id(t);
 }
 
@@ -73,11 +73,11 @@ static void key_make_newest(struct txn *t, const char *digest)
 {
     int64_t id = key_remember(t, digest);
 
-    check(sql_do(t,
-                 "INSERT INTO storage_key (digest, is_from_settings) "
-                 "SELECT digest, is_from_settings FROM storage_key WHERE id = ?",
-                 "i", id) == OK);
-    check(sql_do(t, "DELETE FROM storage_key WHERE id = ?", "i", id) == OK);
+    check(sql_run(t,
+                  "INSERT INTO storage_key (digest, is_from_settings) "
+                  "SELECT digest, is_from_settings FROM storage_key WHERE id = ?",
+                  id) == OK);
+    check(sql_run(t, "DELETE FROM storage_key WHERE id = ?", id) == OK);
 }
 
 void storage_key_replaced(struct txn *t, const char *store, const json_t *before, const json_t *after,
@@ -113,8 +113,8 @@ enum err op_storage_offer_key(struct txn *t, const json_t *args, json_t **ret_re
         key_remember(t, in_use);
     int64_t id = key_remember(t, credentials_digest(a, json_object_get(args, "credentials")));
     int64_t in_use_id = key_remember(t, in_use);
-    check(sql_do(t, "UPDATE storage_key SET is_from_settings = 1 WHERE id = ? AND NOT is_from_settings", "i",
-                 id) == OK);
+    check(sql_run(t, "UPDATE storage_key SET is_from_settings = 1 WHERE id = ? AND NOT is_from_settings",
+                  id) == OK);
     *ret_result = json_pack("{s:b}", "is_outdated", id < in_use_id);
     return OK;
 }

@@ -140,42 +140,41 @@ bool repository_has_files(struct meta_reader *r, int64_t repo_id)
 void store_count_file(struct txn *t, int64_t repo_id, const char *path, int64_t change)
 {
     if (txn_has(t, "store_usage"))
-        check(sql_do(t, FILE_COUNT("store_usage_change", "count of files"), "isi", repo_id, path, change) ==
-              OK);
+        check(sql_run(t, FILE_COUNT("store_usage_change", "count of files"), repo_id, path, change) == OK);
     if (txn_has(t, "repository_blob"))
-        check(sql_do(t, FILE_COUNT("repository_blob_change", "count of shared layers"), "isi", repo_id, path,
-                     change) == OK);
+        check(sql_run(t, FILE_COUNT("repository_blob_change", "count of shared layers"), repo_id, path,
+                      change) == OK);
     if (txn_has(t, "package_usage"))
-        check(sql_do(t, PACKAGE_COUNT, "isi", repo_id, path, change) == OK);
+        check(sql_run(t, PACKAGE_COUNT, repo_id, path, change) == OK);
 }
 
 void package_date_changed(struct txn *t, int64_t repo_id, const char *path)
 {
     if (txn_has(t, "package_usage"))
-        check(sql_do(t, PACKAGE_COUNT, "isi", repo_id, path, (int64_t)0) == OK);
+        check(sql_run(t, PACKAGE_COUNT, repo_id, path, 0) == OK);
 }
 
 bool package_usage_forget(struct txn *t, int64_t repo_id)
 {
-    return sql_repeat(t,
-                      "DELETE FROM package_usage WHERE repo_id = ?1 "
-                      "AND name = (SELECT min(name) FROM package_usage WHERE repo_id = ?1)",
-                      "i", repo_id);
+    return sql_run_repeatedly(t,
+                              "DELETE FROM package_usage WHERE repo_id = ?1 "
+                              "AND name = (SELECT min(name) FROM package_usage WHERE repo_id = ?1)",
+                              repo_id);
 }
 
 static void deletion_usage_count(struct txn *t, int64_t id, int64_t change)
 {
-    check(sql_do(t,
-                 "INSERT INTO deletion_usage SELECT store, repo_id, ?2, ?2 * b.size FROM deleted_artifact d "
-                 "CROSS JOIN blob b ON b.id = d.blob_id WHERE d.id = ?1 AND deletion_id IS NOT NULL "
-                 "ON CONFLICT DO UPDATE SET files = files + excluded.files, bytes = bytes + excluded.bytes",
-                 "ii", id, change) == OK);
+    check(sql_run(t,
+                  "INSERT INTO deletion_usage SELECT store, repo_id, ?2, ?2 * b.size FROM deleted_artifact d "
+                  "CROSS JOIN blob b ON b.id = d.blob_id WHERE d.id = ?1 AND deletion_id IS NOT NULL "
+                  "ON CONFLICT DO UPDATE SET files = files + excluded.files, bytes = bytes + excluded.bytes",
+                  id, change) == OK);
     if (change < 0)
-        check(sql_do(
+        check(sql_run(
                   t,
                   "DELETE FROM deletion_usage WHERE files <= 0 AND (store, repo_id) = (SELECT store, repo_id "
                   "FROM deleted_artifact d CROSS JOIN blob b ON b.id = d.blob_id WHERE d.id = ?)",
-                  "i", id) == OK);
+                  id) == OK);
 }
 
 static void deletion_store_count(struct txn *t, int64_t id, int64_t change)
@@ -190,7 +189,7 @@ static void deletion_store_count(struct txn *t, int64_t id, int64_t change)
                    id, change);
 
     if (emptied_id)
-        check(sql_do(t, "DELETE FROM deletion_store WHERE deletion_id = ? AND files <= 0", "i", emptied_id) ==
+        check(sql_run(t, "DELETE FROM deletion_store WHERE deletion_id = ? AND files <= 0", emptied_id) ==
               OK);
 }
 
@@ -201,11 +200,11 @@ void store_count_deleted(struct txn *t, int64_t id, int64_t change)
         deletion_store_count(t, id, change);
     }
     if (txn_has(t, "store_usage"))
-        check(sql_do(t,
-                     "INSERT INTO store_usage_change SELECT repo_id, blob_id, ?2 FROM deleted_artifact "
-                     "WHERE id = ?1 AND NOT EXISTS (SELECT 1 FROM rewrite "
-                     "WHERE name = 'count of deleted files' AND (after IS NULL OR ?1 > " AFTER_NUMBER "))",
-                     "ii", id, change) == OK);
+        check(sql_run(t,
+                      "INSERT INTO store_usage_change SELECT repo_id, blob_id, ?2 FROM deleted_artifact "
+                      "WHERE id = ?1 AND NOT EXISTS (SELECT 1 FROM rewrite "
+                      "WHERE name = 'count of deleted files' AND (after IS NULL OR ?1 > " AFTER_NUMBER "))",
+                      id, change) == OK);
 }
 
 bool stores_are_counted(struct txn *t)
@@ -231,8 +230,5 @@ const char *store_needed_by(struct txn *t, const char *store)
                        "WHERE u.store = ?1 AND " IS_HOSTED);
     else
         q = sql_txn(t, HOLDER_AMONG("artifact") " UNION ALL " HOLDER_AMONG("deleted_artifact"));
-    sql_bind(q, "s", store);
-    const char *name = sql_row(q) ? sql_str(q, 0, txn_arena(t)) : NULL;
-    sql_end(q);
-    return name;
+    return sql_first_text(sql_with(q, store), txn_arena(t));
 }

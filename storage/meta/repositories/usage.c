@@ -13,25 +13,25 @@ static void hour_add(struct txn *t, const json_t *use)
     int64_t id = arg_int(use, "id", 0);
 
     /* The SELECT leaves out a repository that was deleted since the node counted. */
-    check(!sql_do(t,
-                  "INSERT INTO repository_hour (repo_id, hour, requests, bytes_out, hits, misses, blocked, "
-                  "upstream_good_ms, upstream_bad_ms) SELECT id, ?, ?, ?, ?, ?, ?, ?, ? FROM repository "
-                  "WHERE id = ? ON CONFLICT (repo_id, hour) DO UPDATE SET "
-                  "requests = requests + excluded.requests, bytes_out = bytes_out + excluded.bytes_out, "
-                  "hits = hits + excluded.hits, misses = misses + excluded.misses, "
-                  "blocked = blocked + excluded.blocked, "
-                  "upstream_good_ms = max(upstream_good_ms, excluded.upstream_good_ms), "
-                  "upstream_bad_ms = max(upstream_bad_ms, excluded.upstream_bad_ms)",
-                  "iiiiiiiii", txn_now(t) / HOUR_MS, arg_int(use, "requests", 0),
-                  arg_int(use, "bytes_out", 0), arg_int(use, "hits", 0), arg_int(use, "misses", 0),
-                  arg_int(use, "blocked", 0), arg_int(use, "good_ms", 0), arg_int(use, "bad_ms", 0), id));
+    check(!sql_run(t,
+                   "INSERT INTO repository_hour (repo_id, hour, requests, bytes_out, hits, misses, blocked, "
+                   "upstream_good_ms, upstream_bad_ms) SELECT id, ?, ?, ?, ?, ?, ?, ?, ? FROM repository "
+                   "WHERE id = ? ON CONFLICT (repo_id, hour) DO UPDATE SET "
+                   "requests = requests + excluded.requests, bytes_out = bytes_out + excluded.bytes_out, "
+                   "hits = hits + excluded.hits, misses = misses + excluded.misses, "
+                   "blocked = blocked + excluded.blocked, "
+                   "upstream_good_ms = max(upstream_good_ms, excluded.upstream_good_ms), "
+                   "upstream_bad_ms = max(upstream_bad_ms, excluded.upstream_bad_ms)",
+                   txn_now(t) / HOUR_MS, arg_int(use, "requests", 0), arg_int(use, "bytes_out", 0),
+                   arg_int(use, "hits", 0), arg_int(use, "misses", 0), arg_int(use, "blocked", 0),
+                   arg_int(use, "good_ms", 0), arg_int(use, "bad_ms", 0), id));
     if (txn_has(t, FIRST_BAD_SCHEMA))
-        check(!sql_do(t,
-                      "UPDATE repository_hour SET upstream_first_bad_ms = upstream_bad_ms WHERE repo_id = ? "
-                      "AND hour = ? AND ifnull(upstream_first_bad_ms, 0) <= upstream_good_ms",
-                      "ii", id, txn_now(t) / HOUR_MS));
-    check(!sql_do(t, "DELETE FROM repository_hour WHERE repo_id = ? AND hour < ?", "ii", id,
-                  txn_settled(t) / HOUR_MS - KEEP_HOURS));
+        check(!sql_run(t,
+                       "UPDATE repository_hour SET upstream_first_bad_ms = upstream_bad_ms WHERE repo_id = ? "
+                       "AND hour = ? AND ifnull(upstream_first_bad_ms, 0) <= upstream_good_ms",
+                       id, txn_now(t) / HOUR_MS));
+    check(!sql_run(t, "DELETE FROM repository_hour WHERE repo_id = ? AND hour < ?", id,
+                   txn_settled(t) / HOUR_MS - KEEP_HOURS));
 }
 
 void usage_store(struct txn *t, int64_t node, const json_t *args)
@@ -44,14 +44,14 @@ void usage_store(struct txn *t, int64_t node, const json_t *args)
     json_array_foreach (json_object_get(args, "repositories"), i, use)
         hour_add(t, use);
     if (disk)
-        check(!sql_do(t, "INSERT OR REPLACE INTO node_disk (node, free_bytes, size_bytes) VALUES (?, ?, ?)",
-                      "iii", node, arg_int(disk, "free", 0), arg_int(disk, "size", 0)));
+        check(!sql_run(t, "INSERT OR REPLACE INTO node_disk (node, free_bytes, size_bytes) VALUES (?, ?, ?)",
+                       node, arg_int(disk, "free", 0), arg_int(disk, "size", 0)));
 }
 
 void usage_drop(struct txn *t, int64_t repo_id)
 {
     if (txn_has(t, "repository_hour"))
-        check(!sql_do(t, "DELETE FROM repository_hour WHERE repo_id = ?", "i", repo_id));
+        check(!sql_run(t, "DELETE FROM repository_hour WHERE repo_id = ?", repo_id));
 }
 
 void usage_add_up(struct meta_reader *r, int64_t repo_id, int64_t first_hour, int64_t width, unsigned count,

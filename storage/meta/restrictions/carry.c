@@ -152,8 +152,8 @@ static void sql_stores_signatures(sqlite3_context *context, int count, sqlite3_v
 /* The time of the last audit row that both copies have, if the restored copy has later ones. */
 static int64_t fork_time(struct txn *t)
 {
-    struct sql *q = sql_txn(t, "SELECT o.time_ms, o.seq < (SELECT max(seq) FROM audit) FROM audit o "
-                               "CROSS JOIN newest.audit n USING (seq, hash) ORDER BY o.seq DESC LIMIT 1");
+    struct sql *q = sql_query(t, "SELECT o.time_ms, o.seq < (SELECT max(seq) FROM audit) FROM audit o "
+                                 "CROSS JOIN newest.audit n USING (seq, hash) ORDER BY o.seq DESC LIMIT 1");
     int64_t fork_ms = sql_row(q) && sql_int(q, 1) ? sql_int(q, 0) : NO_FORK;
 
     sql_end(q);
@@ -181,8 +181,8 @@ static enum err copies_open(struct txn *t, const char *path, const char *newest_
 
 static void schemas_read(struct txn *t, int *ret_common, int *ret_newest)
 {
-    struct sql *q = sql_txn(t, "SELECT min(o.value + 0, n.value + 0), n.value + 0 FROM local_state o "
-                               "JOIN newest.local_state n USING (name) WHERE name = 'schema'");
+    struct sql *q = sql_query(t, "SELECT min(o.value + 0, n.value + 0), n.value + 0 FROM local_state o "
+                                 "JOIN newest.local_state n USING (name) WHERE name = 'schema'");
     bool found = sql_row(q);
 
     *ret_common = found ? (int)sql_int(q, 0) : 0;

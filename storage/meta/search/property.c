@@ -19,7 +19,7 @@ static json_t *properties_read(struct sql *q, int64_t repo_id, const char *path)
 {
     json_t *all = json_object();
 
-    sql_bind(q, "is", repo_id, path);
+    sql_with(q, repo_id, path);
     while (sql_row(q)) {
         const char *key = sql_str(q, 0, NULL);
         if (!json_object_get(all, key))
@@ -40,7 +40,7 @@ json_t *properties_get(struct meta_reader *r, int64_t repo_id, const char *path)
 void properties_drop(struct txn *t, int64_t repo_id, const char *path)
 {
     if (txn_has(t, "property"))
-        check(!sql_do(t, "DELETE FROM property WHERE repo_id = ? AND path = ?", "is", repo_id, path));
+        check(!sql_run(t, "DELETE FROM property WHERE repo_id = ? AND path = ?", repo_id, path));
 }
 
 void properties_drop_or_defer(struct txn *t, int64_t repo_id, const char *path)
@@ -49,19 +49,20 @@ void properties_drop_or_defer(struct txn *t, int64_t repo_id, const char *path)
         properties_drop(t, repo_id, path);
         return;
     }
-    check(sql_do(t,
-                 "INSERT OR IGNORE INTO property_orphan (repo_id, path) "
-                 "SELECT repo_id, path FROM property WHERE repo_id = ? AND path = ? LIMIT 1",
-                 "is", repo_id, path) == OK);
+    check(sql_run(t,
+                  "INSERT OR IGNORE INTO property_orphan (repo_id, path) "
+                  "SELECT repo_id, path FROM property WHERE repo_id = ? AND path = ? LIMIT 1",
+                  repo_id, path) == OK);
 }
 
 bool properties_sweep(struct txn *t)
 {
     do {
-        struct sql *q = sql_txn(t, "SELECT repo_id, path, EXISTS (SELECT 1 FROM artifact a "
-                                   "WHERE a.repo_id = o.repo_id AND a.path = o.path) OR EXISTS (SELECT 1 "
-                                   "FROM deleted_artifact d WHERE d.repo_id = o.repo_id AND d.path = o.path) "
-                                   "FROM property_orphan o LIMIT 1");
+        struct sql *q =
+            sql_query(t, "SELECT repo_id, path, EXISTS (SELECT 1 FROM artifact a "
+                         "WHERE a.repo_id = o.repo_id AND a.path = o.path) OR EXISTS (SELECT 1 "
+                         "FROM deleted_artifact d WHERE d.repo_id = o.repo_id AND d.path = o.path) "
+                         "FROM property_orphan o LIMIT 1");
         if (!sql_row(q)) {
             sql_end(q);
             return false;
@@ -72,8 +73,7 @@ bool properties_sweep(struct txn *t)
         sql_end(q);
         if (!has_new_file)
             properties_drop(t, repo_id, path);
-        check(sql_do(t, "DELETE FROM property_orphan WHERE repo_id = ? AND path = ?", "is", repo_id, path) ==
-              OK);
+        check(sql_run(t, "DELETE FROM property_orphan WHERE repo_id = ? AND path = ?", repo_id, path) == OK);
     } while (!txn_spent(t));
     return true;
 }
@@ -89,25 +89,25 @@ void properties_copy(struct txn *t, int64_t from_repo, const char *from, int64_t
 {
     if (!txn_has(t, "property"))
         return;
-    check(!sql_do(t,
-                  "DELETE FROM property WHERE repo_id = ?3 AND path = ?4 "
-                  "AND key IN (SELECT key FROM property WHERE repo_id = ?1 AND path = ?2)",
-                  "isis", from_repo, from, to_repo, to));
-    check(!sql_do(
+    check(!sql_run(t,
+                   "DELETE FROM property WHERE repo_id = ?3 AND path = ?4 "
+                   "AND key IN (SELECT key FROM property WHERE repo_id = ?1 AND path = ?2)",
+                   from_repo, from, to_repo, to));
+    check(!sql_run(
         t, "INSERT INTO property SELECT ?3, ?4, key, value FROM property WHERE repo_id = ?1 AND path = ?2",
-        "isis", from_repo, from, to_repo, to));
+        from_repo, from, to_repo, to));
 }
 
 void properties_forget(struct txn *t, int64_t deleted_id)
 {
     if (txn_has(t, "property"))
-        check(!sql_do(t,
-                      "DELETE FROM property WHERE (repo_id, path) = (SELECT repo_id, path "
-                      "FROM deleted_artifact d WHERE id = ? AND NOT EXISTS (SELECT 1 FROM artifact a "
-                      "WHERE a.repo_id = d.repo_id AND a.path = d.path) AND NOT EXISTS (SELECT 1 "
-                      "FROM deleted_artifact n WHERE n.repo_id = d.repo_id AND n.path = d.path "
-                      "AND n.id > d.id))",
-                      "i", deleted_id));
+        check(!sql_run(t,
+                       "DELETE FROM property WHERE (repo_id, path) = (SELECT repo_id, path "
+                       "FROM deleted_artifact d WHERE id = ? AND NOT EXISTS (SELECT 1 FROM artifact a "
+                       "WHERE a.repo_id = d.repo_id AND a.path = d.path) AND NOT EXISTS (SELECT 1 "
+                       "FROM deleted_artifact n WHERE n.repo_id = d.repo_id AND n.path = d.path "
+                       "AND n.id > d.id))",
+                       deleted_id));
 }
 
 /* --- property.change --- */
@@ -200,8 +200,8 @@ static enum err file_change(struct change *c, const char *path, struct why *why)
     json_object_foreach (c->set, key, values) {
         key_remove(c, path, key);
         json_array_foreach (values, i, value) {
-            check(!sql_do(c->txn, "INSERT OR IGNORE INTO property VALUES (?, ?, ?, ?)", "isss", c->repo_id,
-                          path, key, json_string_value(value)));
+            check(!sql_run(c->txn, "INSERT OR IGNORE INTO property VALUES (?, ?, ?, ?)", c->repo_id, path,
+                           key, json_string_value(value)));
             c->bytes += ROW_BYTES + strlen(path) + strlen(key) + json_string_length(value);
         }
     }

@@ -58,7 +58,7 @@ void search_property_bind(const struct search_properties *p, const struct search
     size_t n = strcspn(term->text, "=");
     const char *value = term->text[n] ? text_replace(p->arena, term->text + n + 1, "[", "[[]") : "*";
 
-    sql_bind(q, "iss", doc, arena_strndup(p->arena, term->text, n), value);
+    sql_with(q, doc, arena_strndup(p->arena, term->text, n), value);
 }
 
 static bool holds(struct meta_reader *r, const struct search_properties *p, const struct search_node *n,

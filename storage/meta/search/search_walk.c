@@ -18,7 +18,7 @@ void artifact_walk(struct meta_reader *r, int64_t repo_id, const char *start, co
     struct sql *q = SQL_READ_DATED(r, WALK);
     size_t start_length = strlen(start);
 
-    sql_bind(q, "is", repo_id, strcmp(after, start) > 0 ? after : start);
+    sql_with(q, repo_id, strcmp(after, start) > 0 ? after : start);
     while (sql_row(q)) {
         const char *path = sql_str(q, 0, NULL);
         if (strncmp(path, start, start_length) != 0)

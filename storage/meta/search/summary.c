@@ -87,8 +87,8 @@ bool summary_has_later_file(struct meta_reader *r, const struct summary_subject 
 void summary_file_changed(struct txn *t, int64_t repo_id, const char *path)
 {
     if (txn_has(t, TABLE))
-        check(sql_do(t, "UPDATE package_summary SET due_ms = 0 WHERE repo_id = ? AND path = ?", "is", repo_id,
-                     path) == OK);
+        check(sql_run(t, "UPDATE package_summary SET due_ms = 0 WHERE repo_id = ? AND path = ?", repo_id,
+                      path) == OK);
 }
 
 void files_set_yanked(struct txn *t, int64_t repo_id, const json_t *yanks)
@@ -99,22 +99,22 @@ void files_set_yanked(struct txn *t, int64_t repo_id, const json_t *yanks)
     if (!yanks || !txn_has(t, TABLE))
         return;
     json_object_foreach ((json_t *)yanks, path, is_yanked)
-        check(sql_do(t, "UPDATE artifact SET yanked = ? WHERE repo_id = ? AND path = ?", "iis",
-                     (int64_t)json_is_true(is_yanked), repo_id, path) == OK);
+        check(sql_run(t, "UPDATE artifact SET yanked = ? WHERE repo_id = ? AND path = ?",
+                      json_is_true(is_yanked), repo_id, path) == OK);
 }
 
 bool summaries_forget(struct txn *t, int64_t repo_id)
 {
-    return txn_has(t, TABLE) && sql_repeat(t,
-                                           "DELETE FROM package_summary WHERE doc = "
-                                           "(SELECT doc FROM package_summary WHERE repo_id = ?)",
-                                           "i", repo_id);
+    return txn_has(t, TABLE) && sql_run_repeatedly(t,
+                                                   "DELETE FROM package_summary WHERE doc = "
+                                                   "(SELECT doc FROM package_summary WHERE repo_id = ?)",
+                                                   repo_id);
 }
 
 void summaries_rewind(struct txn *t, int64_t cursor)
 {
-    check(sql_do(t, "UPDATE counter SET value = min(value, ?) WHERE name = 'summaries_cursor'", "i",
-                 cursor) == OK);
+    check(sql_run(t, "UPDATE counter SET value = min(value, ?) WHERE name = 'summaries_cursor'", cursor) ==
+          OK);
 }
 
 static void summary_write(struct txn *t, int64_t repo_id, const json_t *package)
@@ -122,13 +122,13 @@ static void summary_write(struct txn *t, int64_t repo_id, const json_t *package)
     const char *name = json_get_text(package, "name");
     int64_t due_ms = json_flag_at(package, "retry") ? txn_now(t) + RETRY_MS : 0;
 
-    check(sql_do(t, "DELETE FROM package_summary WHERE repo_id = ? AND name = ?", "is", repo_id, name) == OK);
-    check(sql_do(t,
-                 "INSERT OR IGNORE INTO package_summary "
-                 "SELECT doc, repo_id, name, ifnull(version, ''), path, ?, ?, nullif(?, 0) FROM artifact "
-                 "WHERE repo_id = ? AND path = ? AND name = ? AND doc IS NOT NULL",
-                 "ssiiss", json_get_text(package, "description"), json_get_text(package, "keywords"), due_ms,
-                 repo_id, json_get_text(package, "path"), name) == OK);
+    check(sql_run(t, "DELETE FROM package_summary WHERE repo_id = ? AND name = ?", repo_id, name) == OK);
+    check(sql_run(t,
+                  "INSERT OR IGNORE INTO package_summary "
+                  "SELECT doc, repo_id, name, ifnull(version, ''), path, ?, ?, nullif(?, 0) FROM artifact "
+                  "WHERE repo_id = ? AND path = ? AND name = ? AND doc IS NOT NULL",
+                  json_get_text(package, "description"), json_get_text(package, "keywords"), due_ms, repo_id,
+                  json_get_text(package, "path"), name) == OK);
 }
 
 enum err op_summary_put(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -141,15 +141,15 @@ enum err op_summary_put(struct txn *t, const json_t *args, json_t **ret_result, 
         if (arg_text(package, "path"))
             summary_write(t, repo_id, package);
         json_array_foreach (json_object_get(package, "yanked"), k, path) {
-            check(sql_do(t,
-                         "UPDATE artifact SET yanked = 1 WHERE repo_id = ? AND path = ? AND yanked IS NULL",
-                         "is", repo_id, json_string_value(path)) == OK);
+            check(sql_run(t,
+                          "UPDATE artifact SET yanked = 1 WHERE repo_id = ? AND path = ? AND yanked IS NULL",
+                          repo_id, json_string_value(path)) == OK);
             if (sql_changes(t) > 0) /* The summary may have come from this file. */
                 summary_file_changed(t, repo_id, json_string_value(path));
         }
     }
-    return sql_do(t,
-                  "INSERT INTO counter (name, value) VALUES ('summaries_cursor', ?1) "
-                  "ON CONFLICT DO UPDATE SET value = max(value, ?1)",
-                  "i", arg_int(args, "cursor", 0));
+    return sql_run(t,
+                   "INSERT INTO counter (name, value) VALUES ('summaries_cursor', ?1) "
+                   "ON CONFLICT DO UPDATE SET value = max(value, ?1)",
+                   arg_int(args, "cursor", 0));
 }

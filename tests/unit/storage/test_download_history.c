@@ -31,7 +31,7 @@ static const json_t *run(const char *op, json_t *args)
     return json_in(&fx.arena, result);
 }
 
-static void sql_run(const char *text)
+static void sql_execute(const char *text)
 {
     connection_exec(fx.meta->connection.db, text);
 }
@@ -65,8 +65,8 @@ static void sweep(void)
 static void time_passes(int64_t ms)
 {
     fx.now_ms += ms;
-    sql_run(arena_printf(&fx.arena, "UPDATE counter SET value = %lld WHERE name = 'settled_ms'",
-                         (long long)fx.now_ms));
+    sql_execute(arena_printf(&fx.arena, "UPDATE counter SET value = %lld WHERE name = 'settled_ms'",
+                             (long long)fx.now_ms));
     sweep();
 }
 
@@ -259,7 +259,7 @@ static void test_ids_from_another_history_leave_a_gap(void **state)
 {
     history_open(meta_schema_known());
     fetch(0, 0, 1);
-    sql_run("DELETE FROM download_reporter"); /* as a restore does */
+    sql_execute("DELETE FROM download_reporter"); /* as a restore does */
     fetch(1, 0, 1);
     assert_int_equal(search(), VERSIONS);
     const struct download_gap *gap = download_period_get(fx.reader, &fx.arena, fx.now_ms, "[]").gaps;

@@ -22,7 +22,7 @@ static void a_statement_for_a_later_schema_has_no_rows(void **state)
 
     fx_meta_open_at(&fx, 1);
     sqlite3_set_authorizer(fx.reader->connection.db, migrate_once_more, &fx);
-    struct sql *q = sql_read(fx.reader, "SELECT id, column_of_a_later_schema FROM repository");
+    struct sql *q = sql_query(fx.reader, "SELECT id, column_of_a_later_schema FROM repository");
     assert_false(sql_row(q));
     sql_end(q);
     assert_int_equal(meta_schema(fx.meta), LAST_SCHEMA);
