@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks and reads the configuration of the provider `ldap`. No network. */
+/* Checks and reads the configuration of the provider `ldap`. No network. The table in oidc/providers.c has
+ * already checked the names of the keys, and the bounds of the numbers. */
 #include <string.h>
 #include <strings.h>
 
@@ -17,11 +18,7 @@ static const struct schema {
 };
 enum { OPENLDAP, ACTIVE_DIRECTORY };
 
-static const struct number {
-    const char *name;
-    unsigned least, most, otherwise;
-} timeout = { "timeout-seconds", 1, 60, 5 }, cache = { "cache-seconds", 1, 3600, 300 },
-  interval = { "sync-seconds", 1, 86400, 300 };
+enum { TIMEOUT_DEFAULT_S = 5, CACHE_DEFAULT_S = 300, SYNC_DEFAULT_S = 300 };
 
 static const char *text_or(const json_t *config, const char *name, const char *otherwise)
 {
@@ -106,18 +103,6 @@ static enum err texts_check(struct arena *a, const json_t *config, struct why *w
     return OK;
 }
 
-static enum err numbers_check(const json_t *config, struct why *why)
-{
-    const struct number *const numbers[] = { &timeout, &cache, &interval, NULL };
-    for (const struct number *const *n = numbers; *n; n++) {
-        const json_t *value = json_object_get(config, (*n)->name);
-        if (value && (json_integer_value(value) < (*n)->least || json_integer_value(value) > (*n)->most))
-            return fail_input(why, (*n)->name, "'%s' must be between %u and %u", (*n)->name, (*n)->least,
-                              (*n)->most);
-    }
-    return OK;
-}
-
 static bool member_is_name(const json_t *config)
 {
     bool posix = strcasecmp(text_or(config, "member-attribute", ""), "memberUid") == 0;
@@ -195,8 +180,7 @@ enum err directory_config_check(const json_t *config, struct why *why)
     struct arena a;
     enum err e;
     arena_init(&a);
-    if (!(e = texts_check(&a, config, why)) && !(e = numbers_check(config, why)) &&
-        !(e = combinations_check(config, why)))
+    if (!(e = texts_check(&a, config, why)) && !(e = combinations_check(config, why)))
         e = groups_check(&a, config, why);
     arena_release(&a);
     return e;
@@ -204,10 +188,10 @@ enum err directory_config_check(const json_t *config, struct why *why)
 
 /* --- reading --- */
 
-static unsigned number_of(const json_t *config, const struct number *n)
+static unsigned number_or(const json_t *config, const char *name, unsigned otherwise)
 {
-    const json_t *value = json_object_get(config, n->name);
-    return value ? (unsigned)json_integer_value(value) : n->otherwise;
+    const json_t *value = json_object_get(config, name);
+    return value ? (unsigned)json_integer_value(value) : otherwise;
 }
 
 static struct provider provider_copy(struct arena *a, const struct provider *p)
@@ -233,9 +217,9 @@ void directory_of(struct arena *a, const struct provider *p, struct directory *r
     struct texts urls = texts_of(config, "url");
     *ret = (struct directory){
         .provider = copy,
-        .timeout_s = number_of(config, &timeout),
-        .cache_s = number_of(config, &cache),
-        .sync_s = number_of(config, &interval),
+        .timeout_s = number_or(config, "timeout-seconds", TIMEOUT_DEFAULT_S),
+        .cache_s = number_or(config, "cache-seconds", CACHE_DEFAULT_S),
+        .sync_s = number_or(config, "sync-seconds", SYNC_DEFAULT_S),
         .start_tls = !json_is_false(json_object_get(config, "start-tls")),
         .cert_file = text_or(config, "client-cert-file", NULL),
         .key_file = text_or(config, "client-key-file", NULL),

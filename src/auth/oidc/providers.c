@@ -16,7 +16,7 @@
 #define REAUTHENTICATE_MAX_MS (365LL * 24 * 3600 * 1000)
 enum { OKTA = 1, KEYCLOAK = 2, OIDC = 4, LDAP = 8, OPENID = OKTA | KEYCLOAK | OIDC, ALL = OPENID | LDAP };
 
-/* ProviderConfig in api/schemas/providers.json has the types and bounds of their values. */
+/* ProviderConfig in api/schemas/providers.json has the types and bounds of the FIELD_ANY rows. */
 static const struct field members[] = {
     { "issuer", FIELD_ANY, V0_1, OKTA | OIDC, .required = true },
     { "url", FIELD_ANY, V0_1, KEYCLOAK | LDAP, .required = true },
@@ -59,9 +59,9 @@ static const struct field members[] = {
     { "member-attribute", FIELD_ANY, V0_3, LDAP },
     { "member-value", FIELD_ANY, V0_3, LDAP },
     { "nested-groups", FIELD_ANY, V0_3, LDAP },
-    { "timeout-seconds", FIELD_ANY, V0_3, LDAP },
-    { "cache-seconds", FIELD_ANY, V0_3, LDAP },
-    { "sync-seconds", FIELD_ANY, V0_3, LDAP },
+    { "timeout-seconds", FIELD_NUMBER, V0_3, LDAP, .least = 1, .most = 60 },
+    { "cache-seconds", FIELD_NUMBER, V0_3, LDAP, .least = 1, .most = 3600 },
+    { "sync-seconds", FIELD_NUMBER, V0_3, LDAP, .least = 1, .most = 86400 },
     { 0 },
 };
 
