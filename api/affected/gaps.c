@@ -11,6 +11,7 @@
 #include "pantera/base/url_mask.h"
 #include "pantera/meta/advisories/age.h"
 #include "pantera/meta/fleet/workload.h"
+#include "pantera/meta/repositories/image_type.h"
 
 enum { NAMES_SHOWN = 8, AGENTS_SHOWN = 20, FILES_COUNTED_MAX = 2000, DATE_BYTES = 32 };
 
@@ -153,7 +154,7 @@ static void archive_gaps(struct affected *f)
         const struct search_repo *repo = &f->job->repos[i];
         int64_t limit = json_object_size(counts) < NAMES_SHOWN ? FILES_COUNTED_MAX : 1;
         bool has_more = false;
-        if (*type_versions(repo->type))
+        if (type_has_images(repo->type))
             continue;
         int64_t count = contents_count_without_sbom(f->reader, repo->id, limit, &has_more);
         const char *family = type_family(f->arena, repo->type);

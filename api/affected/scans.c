@@ -15,6 +15,7 @@
 #include "pantera/format/inventory.h"
 #include "pantera/meta/contents/queue.h"
 #include "pantera/meta/contents/refusal.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/offer.h"
 #include "pantera/registry/reach.h"
@@ -130,7 +131,7 @@ static bool has_images(struct http_request *req, const char *name)
 {
     const struct repo *repo = registry_repo(worker_of(req)->registry, name);
 
-    return repo && may_part(principal_of(req), name, REPO_READ) && *type_versions(repo->type);
+    return repo && may_part(principal_of(req), name, REPO_READ) && type_has_images(repo->type);
 }
 
 static bool wants_vulnerabilities(const struct http_request *req)

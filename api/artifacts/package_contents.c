@@ -10,6 +10,7 @@
 #include "pantera/format/inventory.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/contents/refusal.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/search_job.h"
 
@@ -59,7 +60,7 @@ void package_row_contents_add(const struct row_contents *row, json_t *item)
 
     arena_init(&a);
     json_t *paths = json_in(&a, json_array());
-    if (*type_versions(row->type)) {
+    if (type_has_images(row->type)) {
         const char *tag = strchr(version, ':') || strncmp(version, "sha256-", 7) == 0 ? "" : version;
         json_array_append_new(paths,
                               json_string(contents_image_path(row->reader, &a, row->repo_id, name, tag)));

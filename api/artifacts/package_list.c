@@ -16,6 +16,7 @@
 #include "pantera/meta/policy/advisory_rule.h"
 #include "pantera/meta/policy/file_name.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "pantera/meta/search/summary.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/offer.h"
@@ -383,11 +384,11 @@ static void findings_add(const struct package_listing *l, const struct package_r
     const struct row_contents contents = { l->reader, l->findings, l->reach,   l->latest_member,
                                            l->type,   row->name,   row->latest };
 
-    if (*type_versions(l->type))
+    if (type_has_images(l->type))
         json_object_set_new(
             item, "kind",
             json_string(manifest_facts_get(l->reader, a, l->latest_member, row->name, row->latest).kind));
-    if (*type_versions(l->type) || !offers_from_proxy(l->offers, l->reader, l->latest_member)) {
+    if (type_has_images(l->type) || !offers_from_proxy(l->offers, l->reader, l->latest_member)) {
         package_row_contents_add(&contents, item);
         return;
     }

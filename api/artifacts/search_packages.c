@@ -14,6 +14,7 @@
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/artifacts/package_usage.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "pantera/meta/search/summary.h"
 #include "pantera/registry/offer.h"
 #include "pantera/registry/search_job.h"
@@ -171,7 +172,7 @@ static json_t *found_describe(struct search_job *j, struct meta_reader *r, const
     bool is_named = f->version && best->hit->version &&
                     version_is(format_rules(best->repo->type), best->hit->version, f->version);
     const char *kind = NULL;
-    if (*type_versions(best->repo->type))
+    if (type_has_images(best->repo->type))
         kind = manifest_facts_get(r, a, best->repo->id, latest.name,
                                   is_named ? best->hit->version : latest.latest)
                    .kind;

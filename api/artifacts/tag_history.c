@@ -10,6 +10,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
 
@@ -57,7 +58,7 @@ void tag_history_get(struct http_request *req)
 
     if (!repo)
         return;
-    if (!*type_versions(repo->type)) {
+    if (!type_has_images(repo->type)) {
         reply_fail_text(req, ERR_NOT_FOUND,
                         "tag history is only available for images, and '%.100s' is of type %s", repo->name,
                         repo->type);

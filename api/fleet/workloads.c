@@ -6,6 +6,7 @@
 #include "api/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/meta/artifacts/manifest.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/search_job.h"
 
@@ -130,7 +131,7 @@ void image_workloads_get(struct http_request *req)
         reply_fail_missing(req, "package", "'package' must be an image name");
         return;
     }
-    if (!*type_versions(repo->type) || repository_kind(repo) == REPO_GROUP) {
+    if (!type_has_images(repo->type) || repository_kind(repo) == REPO_GROUP) {
         reply_fail_text(req, ERR_BAD_REQUEST, "'%.100s' is not a hosted or proxy image repository",
                         repo->name);
         return;

@@ -15,6 +15,7 @@
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/fleet/need.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "pantera/meta/time.h"
 #include "pantera/worker/task.h"
 #include "src/jobs/retention/freed.h"
@@ -299,7 +300,7 @@ static void page_fill(struct preview *p)
     judge.names_workloads = p->names_workloads;
     p->freed = freed_begin(&judge, a);
     struct image_need pause = image_retention_pause(reader, a);
-    if (pause.summary && *type_versions(rules->type))
+    if (pause.summary && type_has_images(rules->type))
         json_array_append_new(p->page.warnings,
                               json_string(p->names_workloads ? pause.detail : pause.summary));
     if (cache_keeps_vanished(reader, rules->repo_id))

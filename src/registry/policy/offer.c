@@ -13,6 +13,7 @@
 #include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/policy/third_party.h"
 #include "pantera/meta/repositories/settings.h"
@@ -287,7 +288,7 @@ static bool listed_package_read(struct offers *o, struct meta_reader *r, int64_t
         return false;
     arena_reset(&o->scratch);
     ret->checks_max = CHECKS_MAX[stored_package_block_chance(ret->policy, package->name)];
-    if (!ret->checks_max || *type_versions(o->repo.type))
+    if (!ret->checks_max || type_has_images(o->repo.type))
         return true;
     ret->files = arena_alloc(&o->scratch, ret->checks_max * sizeof *ret->files);
     ret->file_count = package_files(r, &o->scratch, member_id, o->repo.type, &ret->name, &any_version,
@@ -386,7 +387,7 @@ const char *offers_package_check(struct offers *o, struct meta_reader *r, int64_
 
     if (!listed_package_read(o, r, member_id, package, &p))
         return "";
-    if (*type_versions(o->repo.type))
+    if (type_has_images(o->repo.type))
         images_count(&p, r, member_id, package->latest, tally);
     else if (p.checks_max)
         versions_count(&p, tally);

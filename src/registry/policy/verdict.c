@@ -19,6 +19,7 @@
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/file_name.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/repositories/settings.h"
 #include "src/registry/policy/edition.h"
@@ -71,7 +72,7 @@ struct stored_policy *stored_policy_open(struct meta_reader *r, struct arena *a,
         return p;
     p->repo = arena_memdup(a, &repo, sizeof repo);
     arena_on_release(a, views_release, &p->source);
-    if (*type_versions(repo.type))
+    if (type_has_images(repo.type))
         p->pull_rules = pull_rules_read(r, a, through);
     for (unsigned i = 0; i < p->pull_rules.count && !p->findings; i++)
         if (p->pull_rules.items[i].member_id == repo_id)
@@ -259,7 +260,7 @@ struct version_verdict stored_version_verdict(struct stored_policy *p, const str
         int64_t released_ms = asked->skips_cooldown ? LONG_AGO_MS : asked->released_ms;
         ret.verdict = name_verdict(p, subject, released_ms, served);
     }
-    if (ret.verdict.allowed && *type_versions(p->repo->type))
+    if (ret.verdict.allowed && type_has_images(p->repo->type))
         ret.verdict = image_verdict(p, &scratch, asked);
     arena_release(&scratch);
     return ret;
@@ -273,7 +274,7 @@ static bool upstream_may_be_blocked(const struct stored_policy *p, const char *p
 
     if (!type_is_proxy(type) || !blocks_exist(p->source.reader, BLOCK_UPSTREAM))
         return false;
-    if (*type_versions(type) || type_names_paths(type)) /* Their rows may not have the listed name. */
+    if (type_has_images(type) || type_names_paths(type)) /* Their rows may not have the listed name. */
         return true;
     return blocks_may_match_upstream(p->source.reader, p->repo->id, package, BLOCKS_POSSIBLE_FILES);
 }
@@ -292,7 +293,7 @@ enum block_chance stored_package_block_chance(struct stored_policy *p, const cha
     if (is_named)
         return BLOCKS_NAMED;
     /* The view does not know the digests of a proxy's manifests. */
-    if (type_is_proxy(type) && *type_versions(type) && blocks_exist(r, BLOCK_DIGEST))
+    if (type_is_proxy(type) && type_has_images(type) && blocks_exist(r, BLOCK_DIGEST))
         return BLOCKS_NAMED;
     if (upstream_may_be_blocked(p, package) || editions_may_wait(p->repo))
         return BLOCKS_POSSIBLE;

@@ -22,6 +22,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/meta/downloads/record.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "pantera/worker.h"
 #include "src/registry/internal.h"
 #include "src/registry/read/download_report.h"
@@ -141,7 +142,7 @@ static bool is_declared_scan(const struct http_request *req)
 
 bool download_is_for_scan(const struct http_request *req, const struct repo *repo)
 {
-    return is_declared_scan(req) && *type_versions(repo->type);
+    return is_declared_scan(req) && type_has_images(repo->type);
 }
 
 /* Any reader can declare an export, because that gives no access and hides nothing from the record. */

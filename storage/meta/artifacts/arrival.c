@@ -22,6 +22,7 @@
 #include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/internal.h"
 #include "storage/meta/ops.h"
@@ -166,7 +167,7 @@ static void announce(const struct settlement *s, struct release_members members)
                                 "publisher", main->owner ? main->owner : actor, "files", files);
     if (release && json_object_size(files) < members.count)
         json_object_set_new(release, "has_more_files", json_true());
-    if (*type_versions(s->type))
+    if (type_has_images(s->type))
         image_facts_add(s, main, release);
     const struct audit_entry entry = { .actor = actor ? actor : "system",
                                        .address = arg_text(s->envelope, "address"),

@@ -6,6 +6,7 @@
 
 #include "pantera/base/text.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "storage/meta/contents/internal.h"
 
 #define KINDS_SCHEMA "tag_change" /* came with the column manifest_kind */
@@ -101,5 +102,5 @@ bool repository_hosts_images(struct txn *t, int64_t repo_id)
 {
     const char *type = sql_text(t, txn_arena(t), "SELECT type FROM repository WHERE id = ?", repo_id);
 
-    return type && !type_is_proxy(type) && *type_versions(type);
+    return type && !type_is_proxy(type) && type_has_images(type);
 }

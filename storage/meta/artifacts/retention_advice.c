@@ -11,6 +11,7 @@
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/identity.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "storage/meta/artifacts/retention_internal.h"
 #include "storage/meta/sql.h"
 
@@ -174,7 +175,7 @@ static const char *unmatched_path_find(struct search *s, const struct retention_
 /* Generic files and cached layers rarely have a version, so such a rule can protect the whole repository. */
 static bool may_protect_everything(const struct retention_rule *rule)
 {
-    bool caches_layers = type_is_proxy(rule->type) && *type_versions(rule->type);
+    bool caches_layers = type_is_proxy(rule->type) && type_has_images(rule->type);
 
     return rule->protects && rule->maturity != MATURITY_NONE && !rule->match && !rule->packages &&
            !rule->versions && !rule->except && (caches_layers || type_names_paths(rule->type));
@@ -199,7 +200,7 @@ static void selection_try(struct search *s, const struct retention_rule *rule, s
     found->has_version = f->version_count > 0;
     if (may_protect_everything(rule) && f->maturity == MATURITY_NONE)
         found->unversioned_path = arena_strdup(s->arena, f->path);
-    if (found->has_version && rule->match && !rule->protects && !*type_versions(rule->type) && s->budget > 0)
+    if (found->has_version && rule->match && !rule->protects && !type_has_images(rule->type) && s->budget > 0)
         found->unmatched_path = unmatched_path_find(s, rule, f->package);
 }
 
@@ -290,7 +291,7 @@ static const char *mismatch_text(const struct search *s, const struct probe *pro
                "Read the preview to be sure";
     if (!s->has_files)
         return "matches nothing yet, because the repository is empty. " WILDCARDS_HINT;
-    if (type_is_proxy(type) && *type_versions(type))
+    if (type_is_proxy(type) && type_has_images(type))
         return "matches nothing in this repository. A proxy's rules apply to layers, not to tags";
     if (!example)
         return "matches nothing in this repository. " WILDCARDS_HINT;

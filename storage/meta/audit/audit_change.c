@@ -10,6 +10,7 @@
 #include "pantera/meta/policy/file_name.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/identity.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "storage/meta/internal.h"
 #include "storage/meta/sql.h"
 
@@ -65,7 +66,7 @@ static struct written file_package(struct arena *a, const char *type, const char
 /* An image's tag gets an entry of its own, unless the operation is named after it (audit_append_file). */
 static bool has_own_entry(struct txn *t, const char *type, const char *resource)
 {
-    return *type_versions(type) && image_reference_at(txn_arena(t), resource).is_tag &&
+    return type_has_images(type) && image_reference_at(txn_arena(t), resource).is_tag &&
            strcmp(resource, logged_trace(t)->name) != 0;
 }
 

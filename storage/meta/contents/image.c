@@ -7,6 +7,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/fleet/need.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "storage/meta/contents/internal.h"
 
 enum { VISITS_MAX = 500 };
@@ -59,7 +60,7 @@ const char *image_family_among(struct sql *select_types, struct arena *a)
     const char *family = NULL;
 
     while (!family && sql_row(select_types))
-        if (*type_versions(sql_str(select_types, 0, NULL)))
+        if (type_has_images(sql_str(select_types, 0, NULL)))
             family = type_family(a, sql_str(select_types, 0, a));
     sql_end(select_types);
     return family;

@@ -9,6 +9,7 @@
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/artifacts/attachment.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/contents/internal.h"
@@ -126,7 +127,7 @@ static bool is_proxy_of_images(struct txn *t, int64_t repo_id)
 {
     struct sql *q = sql_query(t, "SELECT type FROM repository WHERE id = ?", repo_id);
 
-    bool found = sql_row(q) && type_is_proxy(sql_str(q, 0, NULL)) && *type_versions(sql_str(q, 0, NULL));
+    bool found = sql_row(q) && type_is_proxy(sql_str(q, 0, NULL)) && type_has_images(sql_str(q, 0, NULL));
     sql_end(q);
     return found;
 }

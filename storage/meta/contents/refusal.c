@@ -7,6 +7,7 @@
 #include "pantera/base/json.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/group.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/repositories/settings.h"
 #include "storage/meta/contents/internal.h"
@@ -104,7 +105,7 @@ static void own_rule_add(const char *name, const char *unused_type, void *arg)
     struct arena *a = reading->arena;
     struct repository_row row;
 
-    if (repository_get(reading->reader, a, name, &row) != OK || !*type_versions(row.type))
+    if (repository_get(reading->reader, a, name, &row) != OK || !type_has_images(row.type))
         return;
     const json_t *config = json_in(a, json_loads(row.config, 0, NULL));
     const struct repo_settings *settings = repo_settings_of(a, config);

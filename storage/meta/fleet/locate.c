@@ -7,6 +7,7 @@
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/fleet/threat.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "storage/meta/contents/internal.h"
 #include "storage/meta/fleet/internal.h"
 
@@ -40,7 +41,7 @@ static json_t *image_repositories(struct workload_search *s)
         sql_query(s->reader, "SELECT id, name, type FROM repository WHERE type NOT GLOB '*-group'");
     while (sql_row(q)) {
         json_int_t id = sql_int(q, 0);
-        if (*type_versions(sql_str(q, 2, NULL)))
+        if (type_has_images(sql_str(q, 2, NULL)))
             json_object_set_new(s->repos, sql_str(q, 0, NULL),
                                 json_pack("[I, s, s]", id, sql_str(q, 1, NULL), sql_str(q, 2, NULL)));
     }

@@ -8,6 +8,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "storage/meta/fleet/internal.h"
 
 #define BLOBS "/_blobs/"
@@ -112,7 +113,7 @@ static struct image_need sandbox_need_of(struct workload_search *s, const char *
 static const char *image_repository_type(struct workload_search *s, int64_t repo_id)
 {
     const char *type = sql_text(s->reader, s->arena, "SELECT type FROM repository WHERE id = ?", repo_id);
-    return type && *type_versions(type) ? type : NULL;
+    return type && type_has_images(type) ? type : NULL;
 }
 
 /* The manifest whose referrers the file lists, in a hidden folder. NULL: it is no such list. */
