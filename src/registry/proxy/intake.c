@@ -1,7 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Receives the body of a fetch from upstream. The bytes go into a stage, which digests and stores them. They
- * also go into a scratch file for waiting clients, if it fits on the volume. Upstream pauses while the buffer
- * of either is full. Until the store has the bytes, the scratch file serves as a copy (unstored.h). */
+/* Receives the body of a fetch from upstream. The bytes go into a *stage*, which digests and stores them.
+ * They also go into a *scratch file* for waiting clients, if it fits on the volume. Upstream pauses while the
+ * buffer of either is full. Until the store has the bytes, the scratch file serves as a copy (unstored.h).
+ *
+ * The fetch calls intake_stage and intake_begin, and then intake_add for each piece. The callbacks of the
+ * stage all lead to flight_pump, which takes whichever step has become possible:
+ *
+ *   FLIGHT_RECEIVED   Upstream has sent everything. Finish the stage, and wait for the scratch file.
+ *   FLIGHT_SEAL       The stage is still storing. Clients may get the verified bytes meanwhile.
+ *   FLIGHT_STAGED     The stage has ended (on_staged). flight_land does the rest.
+ *
+ * A *refill* feeds the stage from the scratch file, after this node has taken over another node's fetch. */
 #include <string.h>
 
 #include "pantera/base/log.h"
@@ -201,7 +210,8 @@ void intake_drop(struct flight *f)
     f->next_page = NULL;
 }
 
-static void change_anew(struct flight *f, void *arg)
+/* Discards the scratch file, unless a reply has begun or the bytes are verified. *arg: it was discarded. */
+static void scratch_discard_if_unused(struct flight *f, void *arg)
 {
     bool *done = arg;
 
@@ -220,7 +230,7 @@ void intake_scratch_failed(struct flight *f, enum err e, const struct why *why)
     bool is_dropped = false;
 
     if (f->order.document && f->stage && stage_err(f->stage) == OK)
-        flight_changed(f, change_anew, &is_dropped);
+        flight_changed(f, scratch_discard_if_unused, &is_dropped);
     if (!is_dropped) {
         flight_end(f, e, why);
         return;
@@ -233,7 +243,7 @@ bool intake_forget(struct flight *f)
 {
     bool done = false;
 
-    flight_changed(f, change_anew, &done);
+    flight_changed(f, scratch_discard_if_unused, &done);
     if (done)
         intake_drop(f);
     return done;

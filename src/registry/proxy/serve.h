@@ -47,6 +47,20 @@ enum serve_pass {
     PASS_LAST,     /* the members that have let the others go first */
 };
 
+enum flight_purpose {
+    FLIGHT_FOR_BYTES,
+    FLIGHT_FOR_SIZE,        /* only the headers that answer a HEAD */
+    FLIGHT_FOR_EXPLANATION, /* only whether upstream has the file */
+};
+
+/* NOT_BEGUN → OPEN ⇄ WRITING, and OPEN → ENDED. A reply without a body goes straight to ENDED. */
+enum reply_state {
+    REPLY_NOT_BEGUN,
+    REPLY_OPEN,    /* The headers are sent, and we wait for bytes from the flight. */
+    REPLY_WRITING, /* We wait for the client to take `sending_size` bytes. */
+    REPLY_ENDED,
+};
+
 struct resume_check {            /* the state of serve_resume.c */
     struct unverified_note note; /* the one that raises the doubt */
     unsigned member;             /* that has this note */
@@ -87,9 +101,9 @@ struct serve { /* the request's memory */
     struct outcome worst; /* of the members so far; the reply if none has the file */
     /* what was sent */
     bool is_answered; /* by the current member */
-    bool begun, sending, ended;
+    enum reply_state reply;
     bool peeks; /* an explanation, which only asks whether upstream has the file */
-    bool sizes; /* The flight only asks for the headers that answer a HEAD. */
+    enum flight_purpose purpose;
     /* Nothing could prove the bytes wrong, so a range need not wait for the file's end. */
     bool ends_unverified;
     int64_t offset, end; /* The reply ends before `end`, which is INT64_MAX for the whole file. */

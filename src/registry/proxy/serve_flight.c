@@ -1,11 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sends a file from upstream while it is stored. A flight is the one fetch of that file, and every request
- * for it follows that flight:
+/* Sends a file from upstream while it is stored.
  *
- *   serve_join → on_wake, whenever the flight has news
- *                  ├─ enough bytes are here → serve_begin → serve_pump, at the pace of the client
- *                  ├─ the file is stored before that → serve_landed (serve_stored.c)
- *                  └─ it has failed or is blocked → the next member (serve.c)
+ * A *flight* (flight.h) is the one fetch of a file. Every request for the file *follows* it, and reads its
+ * progress from a *view*. The bytes are *good* when all have arrived and are verified, and the flight is
+ * *over* when the file is stored or the fetch has failed. A *turn* is the attempt to get the file from one
+ * member.
+ *
+ * serve_join follows the flight. on_wake then runs whenever the flight has news, and takes the first step
+ * that applies:
+ *
+ *   1. The reply has begun: serve_pump sends more, at the pace of the client.
+ *   2. Upstream's response is for clients with another Accept: the turn starts over with our own variant.
+ *   3. The policy rejects the file: arriving_reject.
+ *   4. We only need the headers (enum flight_purpose): headers_await. But if the flight has failed only
+ *      because of another caller's limit, bytes_await starts the turn over.
+ *   5. bytes_await: begin the reply if enough bytes are here. Otherwise wait until the file is stored
+ *      (serve_landed), or the flight fails (serve_failed).
  *
  * The last byte of a reply is held back until the digests are verified. */
 #include <stdio.h>
@@ -58,7 +68,7 @@ bool serve_flight_is_answered(const struct serve *s)
 static void flight_record(const struct serve *s, const struct flight_view *v)
 {
     record_upstream(s->req, v->asked_url ? v->asked_url : v->remote_url);
-    if (!s->begun)
+    if (s->reply == REPLY_NOT_BEGUN)
         record_wait(s->req, v->place);
 }
 
@@ -70,7 +80,7 @@ static void on_sent(struct http_request *req, void *arg)
     struct flight_view v;
 
     (void)req;
-    s->sending = false;
+    s->reply = REPLY_OPEN;
     s->offset += s->sending_size;
     if (s->chase) {
         flight_look(&s->chase->follower, &v);
@@ -90,26 +100,27 @@ static int64_t sendable_end(const struct serve *s, const struct flight_view *v)
         return end;
     if (end - RESERVE_BYTES > s->offset)
         return end - RESERVE_BYTES;
-    return s->offset + (s->offset < end && clock_mono_ms() - s->sent_ms >= SILENCE_MAX_MS);
+    bool is_byte_due = s->offset < end && clock_mono_ms() - s->sent_ms >= SILENCE_MAX_MS;
+    return is_byte_due ? s->offset + 1 : s->offset;
 }
 
 /* The descriptor and the memory stay valid, because we follow the flight until the request ends. */
 static void serve_pump(struct serve *s, const struct flight_view *v)
 {
-    if (s->sending || s->ended)
+    if (s->reply != REPLY_OPEN)
         return;
     record_wait(s->req, v->place);
     int64_t end = sendable_end(s, v);
     if (s->offset == s->end || (v->good && s->offset == v->length)) {
-        s->ended = true;
+        s->reply = REPLY_ENDED;
         http_reply_end(s->req);
     } else if (v->over && !v->good) {
-        s->ended = true;
+        s->reply = REPLY_ENDED;
         s->is_answered = false;
         record_failure(s->req, v->outcome.err, why_text(&v->outcome.why, v->outcome.err));
         http_reply_abort(s->req);
     } else if (end > s->offset) {
-        s->sending = true;
+        s->reply = REPLY_WRITING;
         s->sending_size = end - s->offset;
         s->sent_ms = clock_mono_ms();
         if (v->memory)
@@ -185,8 +196,8 @@ static void serve_begin(struct serve *s, const struct flight_view *v, const stru
     struct http_range range;
     char date[32];
 
-    s->begun = s->is_answered = true;
-    s->ended = !plan_has_body(s, plan);
+    s->is_answered = true;
+    s->reply = plan_has_body(s, plan) ? REPLY_OPEN : REPLY_ENDED;
     s->end = INT64_MAX;
     if (plan->status == 206 || plan->status == 416) /* This sets Content-Range. */
         (void)http_range_choose(s->req, http_header(s->req, "range"), v->length, &range);
@@ -213,7 +224,7 @@ static void serve_begin(struct serve *s, const struct flight_view *v, const stru
         return;
     }
     http_reply_begin(s->req, plan->status, type ? type : content_type_of_name(s->want.path), length);
-    if (s->ended)
+    if (s->reply == REPLY_ENDED)
         http_reply_end(s->req);
     else
         serve_pump(s, v);
@@ -232,6 +243,7 @@ static void variant_request(struct serve *s)
     turn_repeat(s);
 }
 
+/* Starts the turn over if the member has a copy that can stand in. Otherwise the next member gets its turn. */
 static void serve_failed(struct serve *s, struct flight_view *v)
 {
     const struct repo *proxy = serve_member(s), *asked = repo_ref_get(s->worker->registry, &s->repo);
@@ -260,7 +272,7 @@ static void serve_failed(struct serve *s, struct flight_view *v)
 
 /* False: the file must be judged once it is stored. The policy has changed since the flight was judged, or
  * the verdict depends on the bytes. */
-static bool judged_now(const struct serve *s, const struct flight_view *v)
+static bool verdict_is_current(const struct serve *s, const struct flight_view *v)
 {
     const struct repo *repo = serve_member(s);
     struct policy_view *policy;
@@ -291,7 +303,7 @@ static bool awaits_row(const struct serve *s, const struct flight_view *v)
     const struct repo *proxy = serve_member(s);
 
     if (!s->want.is_passed_on || !proxy || v->over || v->length >= LARGE_FILE_BYTES ||
-        v->visible >= LARGE_FILE_BYTES || s->sizes)
+        v->visible >= LARGE_FILE_BYTES || s->purpose == FLIGHT_FOR_SIZE)
         return false;
     return s->refreshing || file_identify(&s->req->arena, proxy->type, s->want.path).belongs_to;
 }
@@ -312,7 +324,7 @@ static bool serve_try_begin(struct serve *s, struct flight_view *v)
     struct reply_plan plan = reply_plan_of(s, v);
     bool has_body = plan_has_body(s, &plan);
 
-    if (!plan.status || (has_body && !worth_beginning(v, plan.range.first)) || !judged_now(s, v))
+    if (!plan.status || (has_body && !worth_beginning(v, plan.range.first)) || !verdict_is_current(s, v))
         return false;
     if (resume_is_in_doubt(s))
         return resume_begin_again(s) && serve_try_begin(s, v);
@@ -385,7 +397,7 @@ static void headers_await(struct serve *s, struct flight_view *v)
         return;
     if (v->outcome.err != OK)
         serve_failed(s, v);
-    else if (s->sizes)
+    else if (s->purpose == FLIGHT_FOR_SIZE)
         serve_sized(s, v);
     else if (!edition_is_surely_allowed(s, v))
         serve_next(s, outcome_of(ERR_FORBIDDEN, &young));
@@ -417,23 +429,26 @@ static void on_wake(struct follower *f)
 
     flight_look(f, &v);
     flight_record(s, &v);
-    if (s->begun)
+    if (s->reply != REPLY_NOT_BEGUN)
         serve_pump(s, &v);
     else if (site_is_for_others(s, v.accept))
         variant_request(s);
     else if (arriving_evaluate(s, &v, &refusal.why, &refusal.until_ms) != OK)
         arriving_reject(s, refusal);
-    else if ((s->peeks || s->sizes) && !flight_failed_for_other(f, &v))
+    else if (s->purpose != FLIGHT_FOR_BYTES && !flight_failed_for_other(f, &v))
         headers_await(s, &v);
     else
         bytes_await(s, f, &v);
 }
 
-static bool needs_only_size(const struct serve *s, const struct repo *repo)
+static enum flight_purpose purpose_choose(const struct serve *s, const struct repo *repo)
 {
-    return s->req->method == HTTP_M_HEAD && !s->peeks && !s->refreshing && !s->unreachable &&
-           !s->candidates[s->at].sized && !wants_here(&s->want, INT64_MAX) &&
-           !flight_is_running(repo->id, s->want.path);
+    if (s->peeks)
+        return FLIGHT_FOR_EXPLANATION;
+    bool needs_only_size = s->req->method == HTTP_M_HEAD && !s->refreshing && !s->unreachable &&
+                           !s->candidates[s->at].sized && !wants_here(&s->want, INT64_MAX) &&
+                           !flight_is_running(repo->id, s->want.path);
+    return needs_only_size ? FLIGHT_FOR_SIZE : FLIGHT_FOR_BYTES;
 }
 
 void serve_join(struct serve *s, const struct repo *repo)
@@ -441,12 +456,12 @@ void serve_join(struct serve *s, const struct repo *repo)
     static const struct file_facts unknown;
     const struct candidate *c = &s->candidates[s->at];
     bool unnamed = s->want.named_by_index && c->err;
-    s->sizes = needs_only_size(s, repo);
+    s->purpose = purpose_choose(s, repo);
     struct flight_order o = { .file = s->want,
                               .caller = auth_caller_id(s->req),
                               .refresh = s->refreshing,
-                              .peek = s->peeks || s->sizes,
-                              .sizes = s->sizes,
+                              .peek = s->purpose != FLIGHT_FOR_BYTES,
+                              .sizes = s->purpose == FLIGHT_FOR_SIZE,
                               .background = c->sized, /* The miss has been counted. */
                               .unreachable = s->unreachable,
                               .has_rivals = serve_has_rivals(s),

@@ -1,7 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides who owns the file of a download. If the group has served it before, the record says so. Otherwise
- * it is the first member that has it, and a proxy that cannot answer has what its stored index lists, and
- * the versions of which it has stored a file. */
+/* Decides which member of a group *owns* the file of a download. Another member may supply the file only if
+ * its digest is the owner's.
+ *
+ * If the group has served the file before, its record names the owner: serve_recall_owner reads the record
+ * before the first member is asked, and serve_record_owner writes one after a successful reply. Otherwise the
+ * owner is the first member that has the file (serve_claim). A proxy that cannot answer has what its stored
+ * index lists, and the versions of which it has stored a file. serve_pass_over finds that out:
+ *
+ *   serve_pass_over → settle_by_index → settle_by_version
+ *
+ * Each of the three can end the search with settle_as_owner or settle, which go on with the download. */
 #include <string.h>
 
 #include "pantera/http/record.h"
@@ -100,14 +108,20 @@ void serve_record_owner(struct serve *s)
 
 /* --- a proxy that has given no file --- */
 
-static void owner_settle(struct serve *s, bool is_owner, const struct digest_values *digests)
+/* Goes on with the download, without a new claim for the current member. */
+static void settle(struct serve *s)
 {
-    if (is_owner)
-        (void)serve_claim(s, digests);
     if (s->owner.is_known && s->owner.position == s->at)
         explain(s->req, "ownership", s->members.list[s->at].name, EXPLAIN_PASSED,
                 "owns this version, so another member can supply it only with the same digest");
     serve_members(s);
+}
+
+/* `digests` are those of the member's file, or NULL. */
+static void settle_as_owner(struct serve *s, const struct digest_values *digests)
+{
+    (void)serve_claim(s, digests);
+    settle(s);
 }
 
 static enum absence_status absence_of(const struct serve *s, const struct repo *proxy)
@@ -141,8 +155,10 @@ static void on_version_list_read(enum err e, const struct why *why, const struct
 {
     struct serve *s = serve_question_end(question);
 
-    if (s)
-        owner_settle(s, e == OK, NULL);
+    if (s && e == OK)
+        settle_as_owner(s, NULL);
+    else if (s)
+        settle(s);
 }
 
 bool serve_wants_build(const struct serve *s, const struct repo *proxy)
@@ -195,11 +211,11 @@ static void settle_by_version(struct serve *s)
     bool may_have_file = proxy && absence_of(s, proxy) == ABSENCE_NONE;
 
     if (may_have_file && should_have_version(s, proxy))
-        owner_settle(s, true, NULL);
+        settle_as_owner(s, NULL);
     else if (may_have_file && s->want.version_list && !serve_wants_build(s, proxy))
         stored_index_read(s, proxy, s->want.version_list, on_version_list_read);
     else
-        owner_settle(s, false, NULL);
+        settle(s);
 }
 
 /* An index may have given the digests before a further document failed. */
@@ -209,11 +225,11 @@ static void settle_by_index(struct serve *s, enum err e, const struct file_facts
     bool is_complete = !s->want.index_optional; /* the index has every file of the proxy */
 
     if (e != ERR_NOT_FOUND && facts->digests.kinds)
-        owner_settle(s, true, &facts->digests);
+        settle_as_owner(s, &facts->digests);
     else if (!proxy || (e == ERR_NOT_FOUND && is_complete) || upstream_lacks_file(s, proxy))
-        owner_settle(s, false, NULL);
+        settle(s);
     else if (e == OK && (is_complete || facts->released_ms))
-        owner_settle(s, true, NULL);
+        settle_as_owner(s, NULL);
     else
         settle_by_version(s);
 }
@@ -248,7 +264,7 @@ void serve_pass_over(struct serve *s, enum turn turn)
     if (!proxy || !serve_has_rivals(s) || version_is_owned_before(&s->owner, s->at))
         serve_members(s);
     else if (is_surely_no_owner(s, proxy))
-        owner_settle(s, false, NULL);
+        settle(s);
     else if (c->facts)
         settle_by_index(s, OK, c->facts);
     else if (s->want.locate)

@@ -100,7 +100,7 @@ bool site_folder_redirect(struct serve *s, const char *final_url)
     const char *folder = arena_printf(a, "/%.*s/", (int)strcspn(asked, "?"), asked);
     if (!text_has_suffix(arena_strndup(a, final_url, strcspn(final_url, "?")), folder))
         return false;
-    s->begun = s->ended = true;
+    s->reply = REPLY_ENDED;
     http_set_header(s->req, "Vary", "User-Agent");
     http_redirect_to_folder(s->req);
     return true;

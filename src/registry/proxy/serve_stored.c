@@ -1,6 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Answers a download with the file that the current member has stored. A proxy's copy must still be what its
- * index lists, and is judged each time, because the policy may have changed since it was fetched. */
+/* Answers a download with the file that the current member has stored. A *copy* is a proxy's stored file. It
+ * must still be what its index lists, and is evaluated each time, because the policy may have changed since
+ * it was fetched. serve_stored takes these steps for a copy, and each can end the attempt (enum stored):
+ *
+ *   1. copy_identify or copy_compare   what does upstream's index say about the file?
+ *   2. copy_refresh                    if the copy has expired, ask upstream whether it has changed
+ *   3. serve_claim                     may this member supply the version?
+ *   4. copy_evaluate                   does the policy allow the version?
+ *   5. try_copy                        if the format reads the file itself, get it into the node's cache
+ *   6. edition_choose, blocks_evaluate are these bytes allowed, or must an earlier content stand in?
+ *   7. stored_send                     send the bytes, or fetch them again if they are lost or out of reach
+ *
+ * For a hosted file, hosted_check replaces the steps 1 to 5. A step that waits usually resumes in
+ * serve_members, which starts from the top; the flags of struct candidate keep it from asking twice.
+ * serve_landed is the shorter path for a file that a flight has just stored. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -21,6 +34,11 @@ enum stored {
     STORED_NONE,
     STORED_BLOCKED, /* the refusal is noted */
     STORED_WAITS,   /* for an index or for upstream; the download goes on later */
+};
+
+enum copy_origin {
+    FOUND_STORED, /* a hit */
+    JUST_FETCHED, /* the request has waited for a flight */
 };
 
 /* --- copies whose store fails --- */
@@ -301,15 +319,15 @@ static void member_record(struct http_request *req, const struct repo *member)
         record_member(req, member->name, "hit");
 }
 
-/* `fetched`: the request has waited for the file, so it is not a hit. False: the file has just gone. */
+/* False: the file has just gone. */
 static bool stored_send(struct serve *s, const struct repo *member, const struct warm_entry *entry,
-                        bool fetched)
+                        enum copy_origin origin)
 {
     const struct get_otherwise otherwise = { on_lost, on_unreachable, s };
     const struct registry_as as = { s->want.content_type, NULL };
     bool proxy = repository_kind(member) == REPO_PROXY, sent;
     /* A flight may only have confirmed the copy, so its bytes can still be lost or out of reach. */
-    bool is_last_try = s->lost_once || (fetched && s->unreachable);
+    bool is_last_try = s->lost_once || (origin == JUST_FETCHED && s->unreachable);
 
     if (resume_is_in_doubt(s)) {
         resume_compare(s, member);
@@ -320,7 +338,7 @@ static bool stored_send(struct serve *s, const struct repo *member, const struct
         return true;
     site_headers_set(s, entry->link, entry->accept);
     s->is_answered = true;
-    struct visit *saving = proxy && !fetched ? saving_begin(s->req, member) : NULL;
+    struct visit *saving = proxy && origin == FOUND_STORED ? saving_begin(s->req, member) : NULL;
     if (wants_here(&s->want, entry->row.size))
         sent = s->want.here(s->req, member);
     else
@@ -368,7 +386,7 @@ bool serve_stored(struct serve *s, const struct repo *member)
         }
         enum stored state = stored_check(s, member, &entry);
         bool answers =
-            state == STORED_WAITS || (state == STORED_GOOD && stored_send(s, member, entry, false));
+            state == STORED_WAITS || (state == STORED_GOOD && stored_send(s, member, entry, FOUND_STORED));
         warm_release(entry);
         if (answers)
             return true;
@@ -394,7 +412,8 @@ void serve_landed(struct serve *s)
             serve_claim(s, &entry->row.digests) ? copy_evaluate(s, proxy, entry, serve_landed) : STORED_NONE;
         if (state == STORED_GOOD && !edition_choose(s, proxy, &entry))
             state = STORED_BLOCKED;
-        bool answers = state == STORED_WAITS || (state == STORED_GOOD && stored_send(s, proxy, entry, true));
+        bool answers =
+            state == STORED_WAITS || (state == STORED_GOOD && stored_send(s, proxy, entry, JUST_FETCHED));
         warm_release(entry);
         if (answers)
             return;
