@@ -1,6 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* This file implements streams between members. The dialling side sends FRAME_STREAM instead of a HELLO, and
- * link.c then gives up the connection. After that frame, each message is a u32 length and so many bytes. */
+/* Streams between members (pantera/cluster/peer_stream.h). Each has a TLS connection of its own:
+ *
+ *   1. peer_stream_dial connects to the *route*, the address of the open link to that node. The first bytes
+ *      that it queues are a FRAME_STREAM with the request, where a link would send a HELLO.
+ *   2. On the other node, link.c checks that frame with stream_sender, and gives the connection to
+ *      stream_accepted.
+ *   3. Both sides call peer_stream_start on a loop. on_stream_poll completes the dialler's handshake, writes
+ *      what is queued, and calls `on_ready`. Each message is a u32 length and so many bytes.
+ *
+ * After any failure the stream is *broken*, and its owner closes it. */
 #include "pantera/cluster/peer_stream.h"
 
 #include <errno.h>

@@ -1,6 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds where the packages are stored, who has downloaded them, what contains them, who has pulled that,
- * and where it runs. On the way it counts what it cannot check. */
+/* Fills the lists of an answer to "what is affected by these packages?" (enum affected_list). It runs on the
+ * pool, and counts the *gaps* on the way: whatever it cannot check. affected_lists_make takes these steps:
+ *
+ *   1. package_search, for each package: where it is stored, and who has downloaded it.
+ *   2. on_image and on_package_with_hits: the holders that contain one of the packages, and who has pulled
+ *      them.
+ *   3. on_package_with_gaps: the packages whose contents are not wholly known.
+ *   4. List the downloads and the workloads, which the earlier steps have only collected.
+ *
+ * The terms:
+ *
+ *   holder     an image or a package version, whose SBOMs, scans or dependencies list other packages
+ *   part       the holder itself, or one platform of an image
+ *   hit        an entry of such a list that matches a package of the question
+ *   named      The question names the package itself, and not only through an advisory.
+ *   namesake   a hosted package with the name of the public one that an advisory is about */
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,6 +25,7 @@
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/policy/range.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "pantera/registry/offer.h"
 #include "pantera/registry/reach.h"
 #include "pantera/meta/policy/third_party.h"
@@ -129,7 +144,7 @@ static void on_stored(const struct package_stored *stored, void *arg)
         json_object_set_new(f->gaps.hosted_repos, repo->name, json_null());
     } else if (proxy_is_meant(s, repo->id)) {
         item_add(f, LIST_STORED, repo, title, stored->version);
-        if (f->workloads && !repo->group && *type_versions(stored->type)) {
+        if (f->workloads && !repo->group && type_has_images(stored->type)) {
             workload_search_label(f->workloads, item_new(repo, title, stored->version));
             workload_search_image(f->workloads, repo->id, stored->path);
         }

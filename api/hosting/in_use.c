@@ -1,6 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reports a project's images as the inventory of the agent "hosting:PROJECT" (pantera/meta/fleet/agent.h). So
- * retention, `affected` and the events treat them like any other image in use. */
+ * retention, `affected` and the events treat them like any other image in use.
+ *
+ * inventory_report is a flow (flow.h), which runs again from the top after each response. Its steps:
+ *
+ *   1. Read the stored inventory, and register the agent if it is new.
+ *   2. List the project's deployments, cron jobs and pods, and compare them with it (changes_find).
+ *   3. Store the changes. Without any, or after an error of Kubernetes, send only a heartbeat.
+ *   4. Let each cron job follow the blocks of its image. */
 #include <string.h>
 
 #include "api/fleet/fleet.h"

@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A console session: relays between the client's WebSocket and a shell in a pod.
  *
- *   audit the start ──> 101 ──> relay ──> the shell exits, or we hang up ──> audit the end ──> close
+ *   STARTING   relay_start audits the start. on_start_audited answers 101 and starts the shell.
+ *   RUNNING    on_input passes the client's bytes to the shell, and on_shell_output the shell's to the
+ *              client. on_timer checks the user's permissions again. session_stop and session_fail cancel the
+ *              shell.
+ *   ENDING     on_shell_done tells the client. Unless the shell has exited by itself, a second command hangs
+ *              it up. Then the end is audited.
+ *   CLOSING    on_end_audited closes the WebSocket, and the reply ends with its last output.
  *
  * Binary messages are the terminal's bytes, and text messages are Denia's control frames in JSON. Each side
  * is read only while the other side keeps up. The connection stays open until the end has been audited, so a
@@ -31,7 +37,10 @@ enum {
     UNCHECKED_MS_MAX = 30000, /* long enough for an election */
 };
 
+enum relay_state { RELAY_STARTING, RELAY_RUNNING, RELAY_ENDING, RELAY_CLOSING };
+
 struct relay {
+    enum relay_state state;
     unsigned refs; /* the request, the timer and a proposal each hold one */
     struct worker *worker;
     struct http_request *req; /* NULL: the connection is closed */
@@ -52,9 +61,7 @@ struct relay {
     unsigned checks;
     const char *end_reason;
     bool has_failed; /* the user must be told end_reason */
-    bool is_running; /* the shell */
     bool is_writing, is_input_paused;
-    bool is_over; /* only the last output remains */
     char output[OUTPUT_BYTES];
 };
 
@@ -133,10 +140,10 @@ static void output_flush(struct relay *r)
         r->is_writing = size > 0;
         if (r->is_writing)
             http_reply_write(r->req, r->output, size, on_output_sent, r);
-        else if (r->is_over)
+        else if (r->state == RELAY_CLOSING)
             http_reply_end(r->req);
     }
-    if (r->is_running)
+    if (r->state == RELAY_RUNNING)
         kube_exec_pause(&r->shell, websocket_backlog(r->client) > BACKLOG_PAUSE_BYTES);
 }
 
@@ -185,14 +192,21 @@ static void script_start(struct relay *r, struct kube_exec *exec, const char *sc
 /* --- the end --- */
 
 /* Leads to on_shell_done. The first reason counts. */
-static void session_stop(struct relay *r, const char *reason, bool has_failed)
+static void session_stop(struct relay *r, const char *reason)
 {
     if (r->end_reason)
         return;
     r->end_reason = arena_strdup(&r->arena, reason);
-    r->has_failed = has_failed;
-    if (r->is_running)
+    if (r->state == RELAY_RUNNING)
         kube_exec_cancel(&r->shell);
+}
+
+/* Like session_stop, but the user sees the reason as an error. */
+static void session_fail(struct relay *r, const char *reason)
+{
+    if (!r->end_reason)
+        r->has_failed = true;
+    session_stop(r, reason);
 }
 
 static void on_end_audited(struct proposal *p)
@@ -203,7 +217,7 @@ static void on_end_audited(struct proposal *p)
         log_warn("hosting", "cannot write the audit entry for the end of console session %s (%s): %s", r->id,
                  r->end_reason, why_text(&p->why, p->err));
     json_decref(p->result);
-    r->is_over = true;
+    r->state = RELAY_CLOSING;
     websocket_close(r->client);
     output_flush(r);
     relay_unref(r);
@@ -256,12 +270,12 @@ static void on_shell_done(struct kube_exec *shell)
 {
     struct relay *r = container_of(shell, struct relay, shell);
 
-    r->is_running = false;
+    r->state = RELAY_ENDING;
     if (shell->err == OK) {
         r->exit_code = json_in(&r->arena, json_integer(shell->exit_code));
-        session_stop(r, "the shell exited", false);
+        session_stop(r, "the shell exited");
     } else {
-        session_stop(r, why_text(&shell->why, shell->err), true);
+        session_fail(r, why_text(&shell->why, shell->err));
     }
     if (r->has_failed)
         error_send(r, r->end_reason);
@@ -277,7 +291,7 @@ static void on_request_end(void *arg)
     struct relay *r = arg;
 
     r->req = NULL;
-    session_stop(r, "the client disconnected", false);
+    session_stop(r, "the client disconnected");
     relay_unref(r);
 }
 
@@ -290,7 +304,7 @@ static void control_read(struct relay *r, const char *data, size_t size)
     bool is_size = columns > 0 && columns <= TERMINAL_COLUMNS_MAX && rows > 0 && rows <= TERMINAL_ROWS_MAX;
 
     if (strcmp(text_at(frame, "type"), "close") == 0)
-        session_stop(r, "the client closed the session", false);
+        session_stop(r, "the client closed the session");
     else if (strcmp(text_at(frame, "type"), "resize") == 0 && is_size)
         kube_exec_resize(&r->shell, (unsigned)columns, (unsigned)rows);
     json_decref(frame);
@@ -328,14 +342,14 @@ static void on_input(struct http_request *req, const void *data, size_t size, en
     struct relay *r = arg;
 
     if (e == ERR_UNAVAILABLE)
-        session_stop(r, "the Pantera node is shutting down; open a new session", true);
+        session_fail(r, "the Pantera node is shutting down; open a new session");
     if (e != OK)
         return;
     if (!websocket_input(r->client, data, size))
-        session_stop(r, "the client closed the session", false);
+        session_stop(r, "the client closed the session");
     if (websocket_backlog(r->client) > BACKLOG_ABORT_BYTES)
         http_reply_abort(req);
-    if (r->is_running)
+    if (r->state == RELAY_RUNNING)
         input_throttle(&r->shell);
     output_flush(r);
 }
@@ -391,7 +405,7 @@ static void permission_check(struct relay *r)
     if (e == OK)
         r->checked_ms = clock_mono_ms();
     else if (e != ERR_NOT_CURRENT || clock_mono_ms() - r->checked_ms > UNCHECKED_MS_MAX)
-        session_stop(r, why_text(&why, e), true);
+        session_fail(r, why_text(&why, e));
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -418,7 +432,7 @@ static void shell_start(struct relay *r)
     r->shell = (struct kube_exec){ .on_output = on_shell_output,
                                    .on_sent = input_throttle,
                                    .on_done = on_shell_done };
-    r->is_running = true;
+    r->state = RELAY_RUNNING;
     script_start(r, &r->shell, "echo $$; exec /bin/sh");
     input_throttle(&r->shell);
     kube_exec_resize(&r->shell, (unsigned)number_at(r->ticket, "cols"),
@@ -434,7 +448,8 @@ static void on_start_audited(struct proposal *p)
         http_set_header(r->req, "Sec-WebSocket-Accept", r->accept);
         http_upgrade(r->req, "websocket", on_input, r);
         shell_start(r);
-    } else if (p->err == OK) {
+    } else if (p->err == OK) { /* The client has already left. */
+        r->state = RELAY_ENDING;
         end_audit(r);
     } else if (r->req) {
         reply_fail_text(r->req, ERR_UNAVAILABLE,

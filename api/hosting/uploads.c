@@ -1,7 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Uploaded build contexts. Each is an upload session (pantera/registry/session.h) of the project's repository
  * that is never committed. So every node can read it, it has no name that the project's viewers could
- * download, and it is deleted after a day if no build has used it. */
+ * download, and it is deleted after a day if no build has used it.
+ *
+ * Both routes check the caller in a flow (flow.h), and then move the bytes through a stage:
+ *
+ *   POST   upload_admit → on_admitted reads the body → on_received opens a session → on_opened appends the
+ *          body to it → on_appended replies
+ *   GET    download_admit → on_download_admitted joins the session's parts → on_joined asks for their file →
+ *          fd_keep duplicates its descriptor → on_fd_kept sends it */
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>

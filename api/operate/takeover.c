@@ -1,7 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Shows whether this cluster owns its storages, and lets the operator take them over after a restore or when
- * another cluster claims them too. The request only stores a setting; the leader acts on it when it next
- * writes its ownership markers (src/registry/owner). */
+ * another cluster claims them too. The requests only store settings; the leader acts on them when it next
+ * writes its markers (src/registry/owner).
+ *
+ *   marker     an object in a storage, with which a cluster says that it uses the storage
+ *   claim      our record of such a marker, and whether another cluster disputes it
+ *   copy       a cluster that was restored or cloned from another one, which may still be running
+ *   takeover   the operator's order that this cluster replaces the other one in all its storages
+ *   hold       after a restore the cluster deletes no object, until the operator allows it
+ *   waiver     the operator's permission to do without our marker in a storage that rejects it
+ *   dormant    a claim that a copy has only inherited, on a storage without its artifacts; it is not shown */
 #include "api/operate/takeover.h"
 
 #include <string.h>
@@ -19,18 +27,22 @@ static json_t *setting_args(struct http_request *req, const char *name, json_t *
     return json_pack("{s:s, s:o, s:s}", "name", name, "value", value, "by", principal_of(req)->name);
 }
 
+/* Ends the hold. */
 static void deletions_allow(struct http_request *req, json_t *result)
 {
     api_propose(req, "setting.put", setting_args(req, HOLD_SETTING, json_false()), api_done_204);
 }
 
+/* Orders the takeover, and then ends the hold. */
 void takeover_post(struct http_request *req)
 {
-    api_propose(req, "setting.put", setting_args(req, TAKEOVER_SETTING, takeover_order(false)),
+    const bool is_copy = false;
+
+    api_propose(req, "setting.put", setting_args(req, TAKEOVER_SETTING, takeover_order(is_copy)),
                 deletions_allow);
 }
 
-/* In 0.4.0 this was the last step of every restore, and its command line cannot take over. */
+/* Only ends the hold. In 0.4.0 this was the last step of every restore, and its command line cannot take over. */
 void restore_hold_delete(struct http_request *req)
 {
     if (takeover_get(worker_of(req)->reader).is_copy)
@@ -77,6 +89,7 @@ json_t *storage_claims_json(struct meta_reader *r, struct arena *a)
     return items;
 }
 
+/* A storage can have two claims, for artifacts and for backups, but counts once. */
 unsigned storages_disputed(struct meta_reader *r)
 {
     struct storage_claim *claims;

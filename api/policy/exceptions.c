@@ -1,5 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Exceptions from the policy: releases of single versions, and waivers of advisories. */
+/* The routes for two kinds of exception from the policy:
+ *
+ *   release   allows one version of a package, although it is in cooldown or blocked
+ *   waiver    makes one advisory count no longer, in one repository or in all
+ *
+ * release_create and waiver_create check the request, and pass it to exception_propose. If it names a group,
+ * that makes the exception in each member for which release_is_needed or waiver_is_needed is true
+ * (exception_targets.h). Before that, a release can refuse to override blocks: see override_check.
+ *
+ * The on_* functions are not asynchronous. They visit the rows of a query. */
 #include "api/policy/exceptions.h"
 
 #include <string.h>
@@ -19,8 +28,8 @@
 #include "pantera/meta/policy/range.h"
 #include "pantera/meta/policy/third_party.h"
 
-/* False: the error response has been sent. */
-static bool end_read(struct http_request *req, int64_t *ret_ms)
+/* Reads "expires". False: the error response has been sent. */
+static bool expiry_read(struct http_request *req, int64_t *ret_ms)
 {
     const json_t *expires = json_object_get(req->call->body, "expires");
     struct why why;
@@ -116,6 +125,7 @@ unsigned version_blocks(struct http_request *req, const struct repo *repo, const
     return s.count;
 }
 
+/* CONFLICT if the version is blocked as malware, or if it has any block and `limit` allows none. */
 static enum err override_check(struct http_request *req, const struct repo *repo, json_t *args,
                                enum override_limit limit, struct why *why)
 {
@@ -211,7 +221,7 @@ void release_create(struct http_request *req, const char *name, enum override_li
     int64_t until_ms;
     enum err e = OK;
 
-    if (!api_repository(req, name, &repo) || !end_read(req, &until_ms))
+    if (!api_repository(req, name, &repo) || !expiry_read(req, &until_ms))
         return;
     json_t *args = json_in(&req->arena, release_args(req, name));
     if (*json_get_text(body, "reason"))
@@ -336,7 +346,7 @@ void waiver_create(struct http_request *req, exception_created_fn *then)
     int64_t until_ms;
     bool is_granted = repo ? api_repository(req, repo, &row) : may_everywhere(req);
 
-    if (!is_granted || !end_read(req, &until_ms))
+    if (!is_granted || !expiry_read(req, &until_ms))
         return;
     json_object_set_new(body, "advisory", json_string(advisory));
     struct findings found = findings_of_advisory(worker_of(req)->reader, &req->arena, advisory);

@@ -1,5 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists, undoes and purges deletions (pantera/meta/artifacts/deletion.h). */
+/* Lists, undoes and purges deletions. A *deletion* is the record of what one request or retention run has
+ * deleted (pantera/meta/artifacts/deletion.h): either some files, or a whole repository. While it is *kept*,
+ * it can be undone. A *purge* ends that early, and frees the space.
+ *
+ *   undo of files          files_undo → deletion_undo restores one page → on_files_undone replies with a
+ *                          marker
+ *   undo of a repository   repository_undo checks the name and the storage → repo.restore →
+ *                          on_repository_restored
+ *   purge                  shared_parts_find looks for layers that other deleted images need → purge_propose
+ *                          → deletion.purge → on_purged
+ *
+ * The functions *_admits check the permissions of these routes. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

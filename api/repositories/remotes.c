@@ -1,6 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests upstreams: thoroughly for POST /api/v1/remotes/test and the quick start, and briefly after a proxy is
- * saved. src/upstream sends the requests. */
+/* Tests upstreams. src/upstream sends the requests. There are two occasions:
+ *
+ *   POST /api/v1/remotes/test and the quick start
+ *       test_all starts a thorough trial for each remote. on_result keeps each result, and the last
+ *       test_leave passes the report to `done`.
+ *   after a proxy is saved
+ *       remotes_probe only checks that each remote can be reached. If all can, on_probed has test_all try
+ *       their credentials briefly. Problems become warnings of the response. */
 #include "api/repositories/remotes.h"
 
 #include <string.h>
@@ -30,11 +36,16 @@ struct tested_remote {
     json_t *result;
 };
 
+enum test_scope {
+    TEST_EVERYTHING,
+    TEST_CREDENTIALS, /* briefly asks whether upstream refuses them */
+};
+
 struct test {
     struct request_task task;
     struct tested_remote each[UPSTREAM_REMOTES];
     unsigned count, running;
-    bool only_credentials; /* after saving: briefly asks whether upstream refuses them */
+    enum test_scope scope;
     remotes_tested_cb *done;
 };
 
@@ -58,7 +69,7 @@ static json_t *report_of(const struct test *t)
         json_t *result = t->each[i].result;
         json_array_append(results, result);
         const char *problem = json_get_text(result, "problem");
-        if (t->only_credentials && strcmp(problem, trial_problem_name(TRIAL_REFUSED)) != 0)
+        if (t->scope == TEST_CREDENTIALS && strcmp(problem, trial_problem_name(TRIAL_REFUSED)) != 0)
             continue;
         if (*problem || json_is_true(json_object_get(result, "corrected")))
             json_array_append(warnings, json_object_get(result, "message"));
@@ -75,20 +86,26 @@ static void test_leave(struct test *t)
     task_free(&t->task);
 }
 
+static const char *status_name(const struct trial_result *result)
+{
+    if (!result->problem)
+        return "ok";
+    return result->uncertain ? "unverified" : "failed";
+}
+
 static void on_result(const struct trial_result *result, void *arg)
 {
     struct tested_remote *one = arg;
     struct arena *a = &one->test->task.arena;
     bool corrected = strcmp(result->url, one->remote.url) != 0;
-    const char *status = !result->problem ? "ok" : result->uncertain ? "unverified" : "failed";
     const char *message = corrected && !result->problem
                               ? arena_printf(a, "the correct URL for %s is %s", one->remote.url, result->url)
                               : result->message;
 
     one->result =
         json_in(a, json_pack("{s:s, s:b, s:s, s:s*, s:o}", "url", result->url, "corrected", corrected,
-                             "status", status, "problem", trial_problem_name(result->problem), "message",
-                             json_text_foreign(message, strlen(message))));
+                             "status", status_name(result), "problem", trial_problem_name(result->problem),
+                             "message", json_text_foreign(message, strlen(message))));
     test_leave(one->test);
 }
 
@@ -155,25 +172,25 @@ static void test_begin(struct test *t, const char *type, const json_t *given,
                        .layout = layout_of(type),
                        .secret_is_stored = differs(one->remote.password, given, "password") ||
                                            differs(one->remote.token, given, "token"),
-                       .is_brief = t->only_credentials,
+                       .is_brief = t->scope == TEST_CREDENTIALS,
                        .done = on_result,
                        .arg = one,
                    });
 }
 
 static void test_all(struct http_request *req, const char *type, const json_t *remotes,
-                     const struct repository_row *stored, bool only_credentials, remotes_tested_cb *done)
+                     const struct repository_row *stored, enum test_scope scope, remotes_tested_cb *done)
 {
     struct test *t = task_new(sizeof *t, req, NULL);
     const json_t *remote;
     size_t i;
 
     t->done = done;
-    t->only_credentials = only_credentials;
-    t->running = 1;
+    t->scope = scope;
+    t->running = 1; /* for this function, because a trial can end at once */
     json_array_foreach (remotes, i, remote)
-        if (!only_credentials || *json_get_text(remote, "username") || *json_get_text(remote, "token") ||
-            json_flag_at(remote, "aws"))
+        if (scope == TEST_EVERYTHING || *json_get_text(remote, "username") ||
+            *json_get_text(remote, "token") || json_flag_at(remote, "aws"))
             test_begin(t, type, remote, stored);
     test_leave(t);
 }
@@ -181,7 +198,7 @@ static void test_all(struct http_request *req, const char *type, const json_t *r
 void remotes_test(struct http_request *req, const char *type, const json_t *remotes,
                   const struct repository_row *stored, remotes_tested_cb *done)
 {
-    test_all(req, type, remotes, stored, false, done);
+    test_all(req, type, remotes, stored, TEST_EVERYTHING, done);
 }
 
 static void on_tested(struct http_request *req, json_t *report)
@@ -255,7 +272,8 @@ static void on_probed(json_t *warnings, void *arg)
     missing_ends_warn(&req->arena, repo, warnings);
     reply_warn_each(req, warnings);
     if (all_reached && repository_get(worker_of(req)->reader, &req->arena, req->params[0], &row) == OK)
-        test_all(req, row.type, json_object_get(repo, "remotes"), &row, true, on_credentials_tested);
+        test_all(req, row.type, json_object_get(repo, "remotes"), &row, TEST_CREDENTIALS,
+                 on_credentials_tested);
     else
         reply_done(req, 200, NULL);
 }

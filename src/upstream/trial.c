@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The connection test of a proxy's upstream. It tries the given URL and its usual corrections. For each one
- * it requests the format's well-known indexes (pantera/upstream/layout.h), one at a time, until a response
- * has the expected content. Otherwise it reports the most informative failure. */
+/* The connection test of a proxy's upstream. It tries the *candidates*: the given URL and its usual
+ * corrections. For each one it requests the format's well-known indexes (pantera/upstream/layout.h), one at a
+ * time, until a response has the expected content. Otherwise it reports the most informative failure, which
+ * is the highest in enum trial_problem. A *brief* trial makes only one request, to the given URL.
+ *
+ *   index_fetch → on_data keeps the *head*, the first 64 KiB → on_done → index_fetch again, or trial_end */
 #include "pantera/upstream/trial.h"
 
 #include <ctype.h>
@@ -136,6 +139,13 @@ static bool head_fits(const struct trial *t)
     return !marks[0] && !head_is_html(t);
 }
 
+static enum trial_problem content_problem(const struct trial *t)
+{
+    if (head_fits(t))
+        return TRIAL_NO_PROBLEM;
+    return head_is_html(t) ? TRIAL_HTML : TRIAL_CONTENT;
+}
+
 static enum trial_problem refusal_problem(const struct trial *t)
 {
     const struct upstream_request *r = &t->request;
@@ -153,7 +163,7 @@ static enum trial_problem problem_of(const struct trial *t)
     const struct upstream_request *r = &t->request;
 
     if (r->outcome == UPSTREAM_OK || t->has_read_enough)
-        return head_fits(t) ? TRIAL_NO_PROBLEM : head_is_html(t) ? TRIAL_HTML : TRIAL_CONTENT;
+        return content_problem(t);
     if (r->outcome == UPSTREAM_BLOCKED)
         return TRIAL_NOT_ALLOWED;
     if (r->outcome == UPSTREAM_REFUSED)
@@ -254,7 +264,7 @@ static void trial_end(struct trial *t)
 
 /* False: every candidate has been tried. A refused password is not sent to the same candidate again, because
  * servers lock accounts after a few attempts. */
-static bool step(struct trial *t, enum trial_problem problem)
+static bool trial_advance(struct trial *t, enum trial_problem problem)
 {
     if (++t->index < LAYOUT_INDEXES && index_of(t)->path &&
         !(problem == TRIAL_REFUSED && t->request.status != 403))
@@ -263,7 +273,7 @@ static bool step(struct trial *t, enum trial_problem problem)
     return ++t->candidate < t->candidate_count;
 }
 
-static void ask(struct trial *t);
+static void index_fetch(struct trial *t);
 
 static void on_done(struct upstream_request *r)
 {
@@ -273,8 +283,8 @@ static void on_done(struct upstream_request *r)
 
     if (is_final || (!t->candidates[t->candidate].is_guess && problem > t->result.problem))
         result_set(t, problem);
-    if (!is_final && step(t, problem) && clock_mono_ms() < t->until_ms)
-        ask(t);
+    if (!is_final && trial_advance(t, problem) && clock_mono_ms() < t->until_ms)
+        index_fetch(t);
     else
         trial_end(t);
 }
@@ -294,7 +304,7 @@ static bool on_data(struct upstream_request *r, const void *data, size_t size)
     return true;
 }
 
-static void ask(struct trial *t)
+static void index_fetch(struct trial *t)
 {
     const char *url = t->candidates[t->candidate].url, *path = index_of(t)->path;
 
@@ -334,5 +344,5 @@ void upstream_trial(struct upstream *u, const struct trial_order *order)
     } else {
         candidates_make(t);
     }
-    ask(t);
+    index_fetch(t);
 }

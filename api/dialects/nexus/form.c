@@ -1,5 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Streams the parts of a form. Fields can come in any order, so files get their names only at the end. */
+/* Streams the parts of a form. Fields can come in any order, so files get their names only at the end.
+ *
+ *   1. form_receive reads the body, and on_chunk feeds it to the multipart parser.
+ *   2. For each part, the parser calls on_part, on_part_data and on_part_end. A text field is collected in
+ *      memory. A file is written to a stage, and the body pauses until on_room if the stage is full.
+ *   3. After the last chunk, finish_next and on_finished finish one stage after the other, and then call
+ *      `done`.
+ *
+ * `field` is the name of the current text field, and NULL while a file arrives. */
 #include "api/dialects/nexus/form.h"
 
 #include <string.h>

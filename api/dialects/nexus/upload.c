@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Uploads a component: gives each file of the form its path, and stores one after the other. */
+/* Uploads a component, which is Nexus's word for the files of one version.
+ *
+ *   1. form_receive (form.h) receives all files, and calls on_form.
+ *   2. Each file gets its path. named_store takes it from the file's name and the field "directory". If the
+ *      format has *coordinates*, such as Maven's group, artifact and version, coordinates_store computes it
+ *      from them. A *descriptor*, such as a POM, supplies the coordinates that the form lacks, and is
+ *      generated if the form asks for that.
+ *   3. store_next and on_stored store one file after the other, and then reply. */
 #include <string.h>
 
 #include "api/artifacts/artifacts.h"

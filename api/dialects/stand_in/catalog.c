@@ -1,5 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Walks through the files that a caller may read, on the thread pool. */
+/* Walks through the files that a caller may read, for the lists and searches of the dialects (catalog.h).
+ * A *catalog* is one such search, and a *shelf* is a repository of which the caller may read at least a part.
+ *
+ *   1. On the loop, catalog_new collects the shelves, and catalog_start hands the search to the pool.
+ *   2. There, job_run calls the dialect's `run`, which writes the answer with the help of catalog_walk:
+ *      member_walk reads each member's rows, on_row filters them, and item_give passes a file or a folder on,
+ *      unless an earlier member of the group has the same path.
+ *   3. Back on the loop, job_done calls the dialect's `done`, which sends the answer.
+ *
+ * A *shallow* walk lists one folder: at the first file of a subfolder, it gives that folder and skips past
+ * it. */
 #include "api/dialects/stand_in/catalog.h"
 
 #include <stdlib.h>

@@ -1,5 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds a person's entry and groups in the directory. Blocks. */
+/* Finds a person's entry and groups in the directory. Every function blocks, and the on_* callbacks run
+ * inside connection_search, once for each entry.
+ *
+ *   person_by_name, person_by_id   build a condition. person_find searches each *base*, a subtree of
+ *                                  'user-base', and on_person accepts only one active entry among the
+ *                                  matches.
+ *   person_groups                  reads the groups from the person's own entry, or searches 'group-base' for
+ *                                  those that list the person. With 'nested-groups', it adds their groups
+ *                                  too.
+ *   people_visible                 checks that the directory shows us any user at all. */
 #include <string.h>
 #include <strings.h>
 
@@ -90,7 +99,7 @@ enum err person_groups(struct connection *c, struct person *person, struct why *
 
 /* --- people --- */
 
-struct finding {
+struct person_search {
     const char *typed;     /* folded; NULL: the search is not by name */
     const char *last_base; /* see person_by_id */
     const char *base;      /* of the running search */
@@ -154,7 +163,7 @@ static bool has_left(enum account_state account_state)
     return account_state == ACCOUNT_EXPIRED || account_state == ACCOUNT_DISABLED;
 }
 
-static void person_read(struct connection *c, const struct entry *entry, struct finding *f)
+static void person_read(struct connection *c, const struct entry *entry, struct person_search *f)
 {
     const struct directory *d = c->directory;
     f->person = (struct person){
@@ -179,7 +188,7 @@ static void person_read(struct connection *c, const struct entry *entry, struct 
 /* An old account often keeps its mail address, so an account that has ended gives way to an active one. */
 static enum err on_person(struct connection *c, const struct entry *entry, void *arg, struct why *why)
 {
-    struct finding *f = arg;
+    struct person_search *f = arg;
     const char *dn = entry_dn(entry), *attribute;
     if (++f->matches == NAMESAKES)
         return fail(why, ERR_CONFLICT, "%d or more entries match", NAMESAKES);
@@ -197,7 +206,7 @@ static enum err on_person(struct connection *c, const struct entry *entry, void 
 /* A base that fails does not stop the others, but the person may be in it. If the server says that the base
  * does not exist, it may only be renamed or hidden; then only people who were in another base can count as
  * gone. */
-static enum err bases_search(struct connection *c, struct search s, struct finding *f, struct why *why)
+static enum err bases_search(struct connection *c, struct search s, struct person_search *f, struct why *why)
 {
     const struct texts *bases = &c->directory->user_bases;
     bool no_base = false, any_failed = false, any_missing = false, last_base_answered = false;
@@ -225,8 +234,8 @@ static enum err bases_search(struct connection *c, struct search s, struct findi
 }
 
 /* Finds the user that meets `condition`, and gives the verdict. most 1: any user will do. */
-static enum err person_find(struct connection *c, const char *condition, unsigned most, struct finding *f,
-                            struct why *why)
+static enum err person_find(struct connection *c, const char *condition, unsigned most,
+                            struct person_search *f, struct why *why)
 {
     const struct directory *d = c->directory;
     const char *attributes[3 + STATE_ATTRIBUTES + DIRECTORY_LIST + 1] = { d->name_attribute, d->id_attribute,
@@ -258,7 +267,7 @@ enum err person_by_name(struct connection *c, const char *typed, struct person *
 {
     const struct directory *d = c->directory;
     char folded[LIMIT_NAME + 1];
-    struct finding f = { .typed = folded };
+    struct person_search f = { .typed = folded };
     struct strbuf any = strbuf_in(c->arena);
     name_fold(typed, folded);
     strbuf_printf(&any, "(|%s", filter_equal(c->arena, d->name_attribute, folded, strlen(folded)));
@@ -279,7 +288,7 @@ enum err person_by_id(struct connection *c, const char *id, const char *last_bas
 {
     const char *attribute = c->directory->id_attribute;
     unsigned char guid[16];
-    struct finding f = { .last_base = last_base };
+    struct person_search f = { .last_base = last_base };
     const char *condition = id_is_guid(c->directory) && guid_parse(id, guid)
                                 ? filter_equal(c->arena, attribute, guid, sizeof guid)
                                 : filter_equal(c->arena, attribute, id, strlen(id));
@@ -293,7 +302,7 @@ enum err person_by_id(struct connection *c, const char *id, const char *last_bas
 enum err people_visible(struct connection *c, struct why *why)
 {
     const struct directory *d = c->directory;
-    struct finding f = { 0 };
+    struct person_search f = { 0 };
     struct person again;
     const char *complete = arena_printf(c->arena, "(%s=*)(%s=*)", d->name_attribute, d->id_attribute);
     enum err e = person_find(c, complete, 1, &f, why);

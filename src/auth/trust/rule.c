@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks a trust rule, and brings it into the form that is stored:
+/* Checks a trust rule, which lets CI jobs exchange their platform's identity token for a token of a service
+ * account, and brings it into the form that is stored:
  *
  *   {issuer, audience: [text], claims: {name: [pattern]}, keys?, repositories: {name: [action]}, lifetime,
- *    read_configuration?} */
+ *    read_configuration?}
+ *
+ * trust_rule_read calls a *_read function for each part. That checks the request's `body`, writes the part
+ * into `config`, and may add warnings. */
 #include <string.h>
 
 #include "pantera/auth/configuration.h"
@@ -16,7 +20,7 @@
 
 enum { LIFETIME_MIN_MS = 60 * 1000, LIFETIME_MAX_MS = 12 * 3600 * 1000, TEXTS_MAX = 64, TEXT_MAX = 500 };
 
-struct reading {
+struct rule_reader {
     struct http_request *req;
     struct arena *arena;
     const json_t *body;
@@ -41,7 +45,7 @@ static json_t *texts_of(struct arena *a, const json_t *value)
     return count && count <= TEXTS_MAX ? json_incref(texts) : NULL;
 }
 
-static enum err keys_read(const struct reading *r)
+static enum err keys_read(const struct rule_reader *r)
 {
     json_t *keys = json_object_get(r->body, "keys");
     struct jwks *parsed = arena_alloc(r->arena, sizeof *parsed);
@@ -66,7 +70,7 @@ static enum err keys_read(const struct reading *r)
 }
 
 /* With pasted keys the issuer is only a name, as some clusters have it. */
-static enum err issuer_read(const struct reading *r)
+static enum err issuer_read(const struct rule_reader *r)
 {
     char *issuer = typed_trim(r->arena, json_get_text(r->body, "issuer"));
     json_t *audience = texts_of(r->arena, json_object_get(r->body, "audience"));
@@ -88,7 +92,7 @@ static enum err issuer_read(const struct reading *r)
 }
 
 /* {"a": {"b": 1}} becomes {"a.b": ["1"]}. */
-static enum err claims_copy(const struct reading *r, const json_t *given, const char *above, json_t *to)
+static enum err claims_copy(const struct rule_reader *r, const json_t *given, const char *above, json_t *to)
 {
     const char *key;
     json_t *value;
@@ -107,7 +111,7 @@ static enum err claims_copy(const struct reading *r, const json_t *given, const 
     return OK;
 }
 
-static enum err claims_read(const struct reading *r)
+static enum err claims_read(const struct rule_reader *r)
 {
     json_t *conditions = json_object();
 
@@ -131,7 +135,7 @@ static enum err claims_read(const struct reading *r)
 }
 
 /* True for a deleted repository that the stored rule names. The rule must stay savable. */
-static bool is_left_over(const struct reading *r, const char *repo)
+static bool is_left_over(const struct rule_reader *r, const char *repo)
 {
     struct meta_reader *reader = worker_of(r->req)->reader;
     struct trust_rule *stored;
@@ -158,7 +162,7 @@ enum err rule_scope_read(struct arena *a, const json_t *config, const char **ret
 }
 
 /* `account` is NULL if it is disabled. */
-static void configuration_read(const struct reading *r, const struct principal *account)
+static void configuration_read(const struct rule_reader *r, const struct principal *account)
 {
     if (!json_flag_at(r->body, "read_configuration"))
         return;
@@ -170,7 +174,7 @@ static void configuration_read(const struct reading *r, const struct principal *
 }
 
 /* A list of names means read and write. The roles of the account can change later, so they only warn. */
-static enum err repositories_read(const struct reading *r, const struct principal *account)
+static enum err repositories_read(const struct rule_reader *r, const struct principal *account)
 {
     json_t *given = json_object_get(r->body, "repositories"), *actions;
     json_t *repositories = json_is_object(given) ? json_deep_copy(given) : json_object();
@@ -199,7 +203,7 @@ static enum err repositories_read(const struct reading *r, const struct principa
     return OK;
 }
 
-static enum err lifetime_read(const struct reading *r)
+static enum err lifetime_read(const struct rule_reader *r)
 {
     const json_t *given = json_object_get(r->body, "lifetime");
     char text[TYPED_DURATION_ROOM];
@@ -212,7 +216,7 @@ static enum err lifetime_read(const struct reading *r)
 }
 
 /* An account can be disabled after its rule was made, and the rule must stay savable. */
-static enum err disabled_account_check(const struct reading *r, const char *name)
+static enum err disabled_account_check(const struct rule_reader *r, const char *name)
 {
     struct user user;
 
@@ -230,7 +234,7 @@ enum err trust_rule_read(struct http_request *req, const json_t *body, json_t **
                          struct why *why)
 {
     struct arena *a = &req->arena;
-    struct reading r = { req, a, body, json_in(a, json_object()), warnings, why };
+    struct rule_reader r = { req, a, body, json_in(a, json_object()), warnings, why };
     const char *name = typed_trim(a, json_get_text(body, "service_account"));
     struct principal account;
 

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lists, for people to read, the keys in which two states of an object differ. For a file's object, judge.c
- * decides whether it differs from the server's at all. */
+ * decides whether it differs from the server's at all.
+ *
+ * values_compare walks both states together, down to their leaves: scalars and lists of texts. A leaf that
+ * differs goes to difference_add, which masks its secrets. struct comparison has the options of the whole
+ * walk, and struct compared is the place that it has reached. */
 #include "src/cli/config/differences.h"
 
 #include <string.h>
@@ -9,20 +13,36 @@
 #include "pantera/meta/secret.h"
 #include "src/cli/config/config.h"
 
-struct comparison {
-    struct arena *arena;
-    json_t *differences;
-    const char *name;          /* stands in for the key if the whole value differs */
-    const char *unseen_secret; /* as in struct config_kind */
-    bool has_secrets, skips_secrets;
-    bool hides_old_urls, hides_new_urls;
-    bool is_new; /* defaults are not listed */
-    bool exact;  /* other spellings count, and so do secrets, of which only the masks are known */
+enum strictness {
+    BY_MEANING, /* "1GB" equals its number of bytes, and a secret equals its mask */
+    EXACT,      /* other spellings count, and so do secrets, of which only the masks are known */
 };
 
+enum secret_keys {
+    SECRETS_NONE, /* this kind of object has none */
+    SECRETS_MASKED,
+    SECRETS_SKIPPED, /* also masked, but a secret that both states have is not listed */
+};
+
+enum url_masking { URLS_SHOWN, URLS_MASKED_BEFORE, URLS_MASKED };
+
+struct comparison {
+    struct arena *arena;
+    json_t *differences;       /* the result */
+    const char *name;          /* stands in for the key if the whole value differs */
+    const char *unseen_secret; /* the key of a secret that the server does not show, or NULL */
+    enum strictness strictness;
+    enum secret_keys secrets;
+    enum url_masking urls;
+    bool omits_defaults; /* only what the file spells out is listed */
+};
+
+/* Each of the three values is NULL if it has no such key. */
 struct compared {
-    const char *path, *key;
-    json_t *from, *to, *written; /* each may be NULL */
+    const char *path, *key; /* "remotes[0].url" and "url"; both are "" at the top */
+    json_t *before;         /* the server's present value, or the older of two */
+    json_t *after;          /* the wanted value, with its defaults and resolved references; or the newer */
+    json_t *written;        /* `after` as the file has it. NULL: it is a default, or there is no file */
 };
 
 static bool is_list_of_texts(const json_t *value)
@@ -54,13 +74,19 @@ static json_t *referenced_value_show(struct arena *a, const char *key, json_t *v
     return json_string(url_mask(a, text));
 }
 
+static bool is_secret(const struct comparison *c, struct compared at)
+{
+    return c->secrets != SECRETS_NONE && secret_key(at.key);
+}
+
+/* `value` is at.before or at.after. Returns a new reference, or NULL. */
 static json_t *value_show(struct comparison *c, struct compared at, json_t *value)
 {
     if (!value)
         return NULL;
-    if (c->has_secrets && secret_key(at.key) && (json_is_string(at.from) || json_is_string(at.to)))
+    if (is_secret(c, at) && (json_is_string(at.before) || json_is_string(at.after)))
         return json_string("***");
-    bool hides_url = value == at.from ? c->hides_old_urls : c->hides_new_urls;
+    bool hides_url = c->urls == URLS_MASKED || (c->urls == URLS_MASKED_BEFORE && value == at.before);
     if ((hides_url && strcmp(at.key, "url") == 0) || node_has_reference(c->arena, at.written))
         return referenced_value_show(c->arena, at.key, value);
     return json_incref(value);
@@ -69,14 +95,13 @@ static json_t *value_show(struct comparison *c, struct compared at, json_t *valu
 static void difference_add(struct comparison *c, struct compared at)
 {
     const char *key = *at.path ? at.path : c->name;
-    bool are_secrets =
-        c->has_secrets && secret_key(at.key) && json_is_string(at.from) && json_is_string(at.to);
+    bool are_secrets = is_secret(c, at) && json_is_string(at.before) && json_is_string(at.after);
 
-    if (are_secrets && c->skips_secrets)
+    if (are_secrets && c->secrets == SECRETS_SKIPPED)
         return;
     json_array_append_new(c->differences,
-                          json_pack("{s:s, s:o*, s:o*}", "key", key, "from", value_show(c, at, at.from), "to",
-                                    value_show(c, at, at.to)));
+                          json_pack("{s:s, s:o*, s:o*}", "key", key, "from", value_show(c, at, at.before),
+                                    "to", value_show(c, at, at.after)));
 }
 
 static void values_compare(struct comparison *c, struct compared at);
@@ -85,8 +110,8 @@ static void member_compare(struct comparison *c, struct compared at, const char 
 {
     const char *path = arena_printf(c->arena, "%s%s%s", at.path, *at.path ? "." : "", key);
 
-    values_compare(c, (struct compared){ path, key, json_object_get(at.from, key),
-                                         json_object_get(at.to, key), json_object_get(at.written, key) });
+    values_compare(c, (struct compared){ path, key, json_object_get(at.before, key),
+                                         json_object_get(at.after, key), json_object_get(at.written, key) });
 }
 
 static bool has_parts(const json_t *value)
@@ -94,35 +119,46 @@ static bool has_parts(const json_t *value)
     return json_object_size(value) || !is_list_of_texts(value);
 }
 
+static bool are_equivalent(const struct comparison *c, struct compared at)
+{
+    bool is_nested = strchr(at.path, '.') != NULL;
+    bool was_unset = !at.before || (json_is_null(at.before) && !is_nested);
+
+    if (json_equal(at.before, at.after) || (was_unset && !at.after))
+        return true;
+    if (c->strictness == EXACT)
+        return false;
+    return cli_value_means(c->arena, at.after, at.before) ||
+           (c->unseen_secret && strcmp(c->unseen_secret, at.path) == 0);
+}
+
 static void values_compare(struct comparison *c, struct compared at)
 {
-    const char *key, *unseen = c->unseen_secret;
+    const char *key;
     json_t *child;
 
-    if (json_is_null(at.to) && !at.written) /* a default */
-        at.to = NULL;
-    if (json_equal(at.from, at.to) ||
-        (!at.to && (!at.from || (json_is_null(at.from) && !strchr(at.path, '.')))))
+    if (json_is_null(at.after) && !at.written) /* a default */
+        at.after = NULL;
+    if (are_equivalent(c, at))
         return;
-    if (!c->exact && (cli_value_means(c->arena, at.to, at.from) || (unseen && strcmp(unseen, at.path) == 0)))
-        return;
-    if (!has_parts(at.from) && !has_parts(at.to)) {
-        if (!c->is_new || at.written)
+    if (!has_parts(at.before) && !has_parts(at.after)) {
+        if (!c->omits_defaults || at.written)
             difference_add(c, at);
         return;
     }
-    json_object_foreach (at.to, key, child)
+    json_object_foreach (at.after, key, child)
         member_compare(c, at, key);
-    json_object_foreach (at.from, key, child)
-        if (!json_object_get(at.to, key))
+    json_object_foreach (at.before, key, child)
+        if (!json_object_get(at.after, key))
             member_compare(c, at, key);
-    for (size_t i = 0; i < json_array_size(at.from) || i < json_array_size(at.to); i++) {
+    for (size_t i = 0; i < json_array_size(at.before) || i < json_array_size(at.after); i++) {
         const char *path = arena_printf(c->arena, "%s[%zu]", at.path, i);
-        values_compare(c, (struct compared){ path, at.key, json_array_get(at.from, i),
-                                             json_array_get(at.to, i), json_array_get(at.written, i) });
+        values_compare(c, (struct compared){ path, at.key, json_array_get(at.before, i),
+                                             json_array_get(at.after, i), json_array_get(at.written, i) });
     }
 }
 
+/* If nothing differs in meaning, a second, exact pass shows why the object counts as changed. */
 void config_differences(struct config_run *run, struct config_item *o)
 {
     struct compared whole = { "", "", o->current, o->wanted, o->written };
@@ -131,15 +167,17 @@ void config_differences(struct config_run *run, struct config_item *o)
         .differences = json_in(run->arena, json_array()),
         .name = o->name,
         .unseen_secret = config_kinds[o->kind].unseen_secret,
-        .has_secrets = config_kinds[o->kind].has_secrets,
-        .skips_secrets = run->judge == CONFIG_PREVIEW,
-        .hides_old_urls = true, /* The files no longer tell whether they came from references. */
-        .is_new = !o->current,
+        .strictness = BY_MEANING,
+        .secrets = SECRETS_NONE,
+        .urls = URLS_MASKED_BEFORE, /* The files no longer tell whether they came from references. */
+        .omits_defaults = !o->current,
     };
 
+    if (config_kinds[o->kind].has_secrets)
+        c.secrets = run->judge == CONFIG_PREVIEW ? SECRETS_SKIPPED : SECRETS_MASKED;
     values_compare(&c, whole);
     if (json_array_size(c.differences) == 0) {
-        c.exact = true;
+        c.strictness = EXACT;
         values_compare(&c, whole);
     }
     o->differences = c.differences;
@@ -151,10 +189,9 @@ json_t *differences_between(struct arena *a, json_t *before, json_t *after, bool
         .arena = a,
         .differences = json_in(a, json_array()),
         .name = "value",
-        .has_secrets = true,
-        .hides_old_urls = hides_urls,
-        .hides_new_urls = hides_urls,
-        .exact = true,
+        .strictness = EXACT,
+        .secrets = SECRETS_MASKED,
+        .urls = hides_urls ? URLS_MASKED : URLS_SHOWN,
     };
 
     values_compare(&c, (struct compared){ "", "", before, after, NULL });

@@ -1,5 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides which files and tags of an export are imported: export_intake.h. */
+/* Decides which files and tags of an export are imported (export_intake.h). It compares three things:
+ *
+ *   the list        what the export contains, and what earlier exports did (export_list.h)
+ *   the receipts    which export has last delivered each name to this repository (export_receipt.h)
+ *   the inventory   what the repository has now, which this file calls *here*
+ *
+ * The steps:
+ *
+ *   1. export_intake_begin marks the import as unfinished, verifies the folder's digests, and gives each file
+ *      its verdict (enum verdict).
+ *   2. The import calls export_intake_file_take for each file, and export_intake_image_sift for each image,
+ *      whose tags and manifests get their verdicts only then. It reports each item that has arrived.
+ *   3. export_intake_finish writes the receipts of those items, and removes the mark. */
 #include "src/cli/migrate/export_intake.h"
 
 #include <string.h>

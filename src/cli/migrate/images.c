@@ -1,6 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Walks the manifests of an image, and pushes each blob and manifest before the manifest that refers to
- * it. */
+/* Copies a container image in two steps. All requests block.
+ *
+ *   image_read   fills a struct image from a registry or a folder. manifest_read follows each tag to its
+ *                manifest, and from there to the platforms of an index and to *referrers*, such as
+ *                signatures. Manifests are kept in memory; of blobs, only the digests and sizes. A manifest
+ *                that the source's policy refuses is *withheld*, and so is an index that lists it.
+ *   image_push   sends what the target lacks: blobs, then manifests, then tags. So each part arrives before
+ *                the manifest that refers to it. */
 #include "src/cli/migrate/images.h"
 
 #include <string.h>
@@ -244,6 +250,18 @@ static void parts_read(struct image *image, const json_t *manifest, unsigned dep
         blob_add(image, oci_list_at(parts.layers, i));
 }
 
+/* `digest` is that of the bytes which came for `reference`. NULL: the manifest can be copied. */
+static const char *manifest_problem(const json_t *manifest, const char *reference, const char *digest,
+                                    unsigned depth)
+{
+    if (image_digest_valid(reference) && strcmp(digest, reference) != 0)
+        return "the manifest does not have this digest";
+    if (json_integer_value(json_object_get(manifest, "schemaVersion")) != 2)
+        return "manifests of schema 1 are obsolete; pull the image and push it again";
+    return depth > DEPTH_MAX ? "the manifests are nested too deeply" : NULL;
+}
+
+/* `type` is the media type to use if neither the manifest nor the response has one. */
 static void manifest_read(struct image *image, const char *reference, const char *type, unsigned depth)
 {
     struct arena *a = image->arena;
@@ -269,12 +287,8 @@ static void manifest_read(struct image *image, const char *reference, const char
     const json_t *manifest = answer_json(a, &got);
     sha256(got.body, got.size, raw);
     hex_encode(raw, sizeof raw, digest + 7);
-    const char *error = !manifest                                   ? answer_error(a, &got)
-                        : !is_tag && strcmp(digest, reference) != 0 ? "the manifest does not have this digest"
-                        : json_integer_value(json_object_get(manifest, "schemaVersion")) != 2
-                            ? "manifests of schema 1 are obsolete; pull the image and push it again"
-                        : depth > DEPTH_MAX ? "the manifests are nested too deeply"
-                                            : NULL;
+    const char *error =
+        manifest ? manifest_problem(manifest, reference, digest, depth) : answer_error(a, &got);
     if (error) {
         image_error(image, reference, error);
         return;
@@ -294,9 +308,10 @@ static void manifest_read(struct image *image, const char *reference, const char
         json_object_set_new(image->withheld, reference, json_string("one of its platforms was left out"));
         return;
     }
-    type = *json_get_text(manifest, "mediaType") ? json_get_text(manifest, "mediaType")
-           : got.type                            ? got.type
-                                                 : type;
+    if (*json_get_text(manifest, "mediaType"))
+        type = json_get_text(manifest, "mediaType");
+    else if (got.type)
+        type = got.type;
     json_object_set_new(
         image->manifests, digest,
         json_pack("{s:s%, s:s%}", "type", type, strcspn(type, ";\r\n"), "text", got.body, got.size));
@@ -388,11 +403,17 @@ static const char *manifest_url_path(const struct image *image, const char *refe
                                                       : percent_encode(image->arena, reference, false));
 }
 
+enum probe {
+    PLAIN_PROBE,
+    PUSH_PROBE, /* also keeps the part from being deleted during the copy, and counts as a use */
+};
+
 static bool manifest_is_present(struct registry_end *to, const struct image *image, const char *reference,
-                                const char *digest, bool is_push_probe)
+                                const char *digest, enum probe probe)
 {
-    struct answer got = registry_ask(to, image->arena, manifest_url_path(image, reference),
-                                     (struct question){ .method = "HEAD", .is_push_probe = is_push_probe });
+    struct answer got =
+        registry_ask(to, image->arena, manifest_url_path(image, reference),
+                     (struct question){ .method = "HEAD", .is_push_probe = probe == PUSH_PROBE });
 
     return got.status == 200 && got.digest && strcmp(got.digest, digest) == 0;
 }
@@ -434,18 +455,18 @@ void image_trim(struct image *image, json_t *kept)
             json_object_del(image->blobs, key);
 }
 
-/* Returns {digest: true} for the parts of the missing tags and manifests. A push probe keeps a part from
- * being deleted during the copy, but it also counts as a use, so only these parts get one. */
+/* Returns {digest: true} for the parts of the missing tags and manifests. Only these get a PUSH_PROBE. */
 static const json_t *needed_find(const struct import *im, struct registry_end *to, const struct image *image)
 {
     json_t *needed = json_in(image->arena, json_object()), *value;
     const char *key;
 
     json_object_foreach (image->tags, key, value)
-        if (!im->stop && !manifest_is_present(to, image, key, json_string_value(value), false))
+        if (!im->stop && !manifest_is_present(to, image, key, json_string_value(value), PLAIN_PROBE))
             needed_add(needed, image, json_string_value(value));
     json_object_foreach (image->manifests, key, value)
-        if (!im->stop && !json_object_get(needed, key) && !manifest_is_present(to, image, key, key, false))
+        if (!im->stop && !json_object_get(needed, key) &&
+            !manifest_is_present(to, image, key, key, PLAIN_PROBE))
             needed_add(needed, image, key);
     return needed;
 }
@@ -493,7 +514,7 @@ static bool is_undated_here(struct import *im, const struct image *image, const 
 }
 
 static void manifest_push(struct import *im, struct registry_end *to, const struct image *image,
-                          const char *reference, const char *digest, bool is_needed)
+                          const char *reference, const char *digest, enum probe probe)
 {
     struct arena *a = image->arena;
     const json_t *manifest = json_object_get(image->manifests, digest),
@@ -505,7 +526,7 @@ static void manifest_push(struct import *im, struct registry_end *to, const stru
         im->not_tried[IMPORT_FILES]++;
         return;
     }
-    bool is_present = manifest_is_present(to, image, reference, digest, is_needed);
+    bool is_present = manifest_is_present(to, image, reference, digest, probe);
     bool needs_date = !is_present || is_undated_here(im, image, reference);
     int64_t published_ms = needs_date ? image_published_ms(image, reference, digest) : 0;
     if (is_present && !published_ms) {
@@ -547,7 +568,7 @@ void image_push(struct import *im, const struct image *image)
     const json_t *needed = needed_find(im, &to, image);
     layers_push(im, &to, image, needed);
     json_object_foreach (image->manifests, key, value)
-        manifest_push(im, &to, image, key, key, json_object_get(needed, key) != NULL);
+        manifest_push(im, &to, image, key, key, json_object_get(needed, key) ? PUSH_PROBE : PLAIN_PROBE);
     json_object_foreach (image->tags, key, value)
-        manifest_push(im, &to, image, key, json_string_value(value), false);
+        manifest_push(im, &to, image, key, json_string_value(value), PLAIN_PROBE);
 }

@@ -1,6 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lets the target of a copy refuse what contains vulnerable packages, or what has unknown contents.
- * A pipeline promotes right after its push, so the gate first waits until the leader has read the files. */
+/* Lets the target of a copy refuse what contains vulnerable packages, or what has unknown contents. A
+ * pipeline promotes right after its push, so the gate waits up to 20 seconds until the leader has read the
+ * files:
+ *
+ *   gate_check → on_timer → gate_evaluate, on the pool → on_evaluated → on_timer_closed → `done`
+ *                   ▲                                        │
+ *                   └──────── a file is not read yet ────────┘
+ *
+ * gate_evaluate checks the image or each package version of the copy's plan in three steps: reading_check
+ * (have its files been read?), findings_check (does the target's rule refuse a finding?) and gaps_check (is a
+ * part of its contents unknown?). */
 #include <string.h>
 
 #include "pantera/base/clock.h"
@@ -10,6 +19,7 @@
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/contents/queue.h"
 #include "pantera/meta/contents/refusal.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/reply.h"
 #include "src/packages/copy/copying.h"
@@ -49,7 +59,7 @@ static enum err findings_check(const struct copy_gate *g, const struct contents_
 static enum err unknown_contents_fail(const struct copy_gate *g, const char *problem, const char *subject,
                                       struct why *why)
 {
-    bool can_scan = *type_versions(g->rule.type) && !contents_are_foreign(problem);
+    bool can_scan = type_has_images(g->rule.type) && !contents_are_foreign(problem);
     const char *reason =
         arena_printf(g->arena, "'%.30s' rejects unknown contents: %s", g->copying->to.name, problem);
 
@@ -214,7 +224,7 @@ static void gate_evaluate(struct work *work)
     g->cache = findings_cache_new(g->reader, &a);
     findings_cache_set_target(g->cache, g->rule.repo_id);
     sql_snapshot_begin(g->reader);
-    c->err = *type_versions(g->rule.type) ? image_check(g, &c->why) : versions_check(g, &c->why);
+    c->err = type_has_images(g->rule.type) ? image_check(g, &c->why) : versions_check(g, &c->why);
     sql_snapshot_end(g->reader);
     meta_reader_close(g->reader);
     g->arena = NULL;

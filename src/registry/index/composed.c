@@ -1,6 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The cache of rendered ("composed") documents. Memory limits the number of its entries, and
- * meta.cache.index_bytes the size of their files on disk. Disk space is freed a file at a time. */
+/* The cache of rendered ("composed") documents, which all workers share. Memory limits the number of its
+ * entries, and meta.cache.index_bytes the size of their files on disk. Disk space is freed a file at a time.
+ *
+ * A document is first in the table `making`, and then in `ready`:
+ *
+ *   1. composed_join returns a ready document. Otherwise the request waits, and the first one becomes the
+ *      *maker*.
+ *   2. The maker renders the document. composed_take_bytes keeps its bytes in memory, in a *shared* file
+ *      together with other documents, or in its *own* file if they were spooled.
+ *   3. composed_finish moves it to `ready`, unless it has failed or was forgotten. Each waiting request gets
+ *      it on its own loop (on_told).
+ *   4. The cache evicts it (on_dropped), and the last reference frees it. */
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The jobs that read indexes in the sandbox (readers.h), and the data that each takes there and back. */
+/* Runs the formats' functions that read indexes in a sandboxed helper process (readers.h, pantera/sandbox.h).
+ * Each job has a struct for its call, and four functions, which run in this order:
+ *
+ *   reader_X      in the server: fills the struct, and waits for the job
+ *   X_arguments   copies the arguments to the helper
+ *   X_run         in the helper: calls the format, within a budget
+ *   X_results     copies the results back. The server does not trust them, so parcel_require checks them.
+ *
+ * The jobs parts, undated and targets share listing_arguments and listing_results.
+ * A *parcel* function serves both directions: it writes a value on the sending side, and reads it into the
+ * same member on the other side, where parcel_arrives is true. A *source* is one stored or fetched index. */
 #include "src/registry/index/readers.h"
 
 #include <string.h>
@@ -528,7 +538,10 @@ static enum err locate_run(void *call, struct why *why)
 
     inputs_budget_begin(&l->inputs);
     enum err e = l->want.locate(l->inputs.sources, &l->want, l->inputs.arena, &l->facts, why);
-    l->facts.next_count = !l->facts.next ? 0 : l->facts.next_count ? l->facts.next_count : 1;
+    if (!l->facts.next)
+        l->facts.next_count = 0;
+    else if (l->facts.next_count == 0)
+        l->facts.next_count = 1;
     return budget_end(e, "the index", why);
 }
 

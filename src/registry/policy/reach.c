@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Compares packages and stored files with the patterns of a caller's roles. */
+/* Compares packages and stored files with the patterns of a caller's roles. A *reach* is the part of one
+ * repository that those patterns allow for one action; NULL is the whole repository. Each format says whether
+ * its patterns name packages, folders or paths (pattern_subject).
+ *
+ *   reach_has*           Is this package or file within the reach? The variants differ in what the caller
+ *                        knows: a name, a row, or only a path.
+ *   reach_shows_folder   Would a listing of the parent folder show it? reach_list filters a whole listing.
+ *   reach_admits*        check a request, and send the error if it goes beyond the reach. */
 #include "pantera/registry/reach.h"
 
 #include <string.h>
@@ -296,7 +303,8 @@ bool reach_admits(struct http_request *req, const char *path, const char *packag
     if (reach_has(req->reach, path, package))
         return true;
     bool by_path = !package || rules_of(req->reach->type)->pattern_subject == PATTERNS_NAME_PATHS;
-    failed(req, reach_refusal(req->reach, req, by_path && path ? path : package ? package : "", &why), &why);
+    const char *subject = by_path && path ? path : package;
+    failed(req, reach_refusal(req->reach, req, subject ? subject : "", &why), &why);
     return false;
 }
 

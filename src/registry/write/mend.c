@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists the rows from which a lost file is computed again, and stores the result. */
+/* Helps to replace a file that the server wrote itself, such as an index, after its bytes were lost.
+ *
+ *   stored_files_each   lists the rows from which the file is computed again, some in each turn of the loop.
+ *   registry_repair     stores the result. on_staged repairs the object alone if it can, and the new bytes
+ *                       are the lost ones. Otherwise row_replace commits a new row, or deletes the row if
+ *                       there is no result. Every path ends in repair_end.
+ *   registry_rebuild    calls the formats, which compute the file. They are in a higher layer, so they
+ *                       register their functions here. */
 #include "pantera/registry/mend.h"
 
 #include <stdlib.h>

@@ -1,5 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds and stores what new records, blocks and SBOMs match. */
+/* Finds and stores what new advisories, blocks and SBOMs match (pantera/meta/advisories/match.h). Each of
+ * them is a *cause*. Each kind of cause has a counter, and a *cursor* that says how far it has been searched.
+ * One step:
+ *
+ *   1. matches_search, with a reader, goes through the causes beyond the three cursors.
+ *      For a block or an advisory's *record*, places_find looks where its package is stored, was downloaded,
+ *      or is contained. A *place* is a repository and a name in it.
+ *      For an *arrival*, which is a newly read SBOM or scan, arrival_match looks up the findings of its image
+ *      or package.
+ *   2. op_advisory_match, on the leader, stores and audits the matches that are new, and moves the
+ *      cursors. */
 #include "pantera/meta/advisories/match.h"
 
 #include <string.h>
@@ -22,7 +32,7 @@
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
 
-/* A cause is a new record, block or SBOM. Once a step has STEP_MATCHES matches, it finishes the current
+/* Once a step has STEP_MATCHES matches, it finishes the current
  * cause and ends. MATCHES_MAX is the hard limit. */
 enum { STEP_CAUSES = 4000, STEP_MATCHES = 100, MATCHES_MAX = 1100, VERSIONS_MAX = 20 };
 enum { ARRIVAL_FINDINGS_MAX = 20, RECENT_MS = 24 * 3600 * 1000 };

@@ -1,5 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writes, enforces and frees pins (pin.h). */
+/* Writes, enforces and frees pins (pin.h). A *pin* keeps the digest of a deleted or promoted file, so that
+ * its version cannot come back with other bytes.
+ *
+ *   promise    A repository makes it with a write policy or `keep_deleted`, unless it allows overwrites.
+ *   final      a file that is part of a version's bytes, and that an upload cannot overwrite. Only such files
+ *              get pins, and only they are checked.
+ *   spelling   one way to write a version. Clients may take "1.0" and "1.0.0" for the same (clients_confuse).
+ *   variant    what tells the files of one version apart, whatever the version's spelling
+ *   holder     a stored file or a pin with the version and the variant of a new file
+ *
+ * pin_deleted and pin_promoted write pins. pin_refuses checks an upload, and pin_preview a dry run: both
+ * reject a file whose holder has other bytes. op_pin_free removes pins. */
 #include "storage/meta/artifacts/pin.h"
 
 #include <string.h>
@@ -32,7 +43,7 @@ struct pin_policy {
     "(SELECT value ->> '$.reuse_versions' FROM setting WHERE name = 'publishing') "                          \
     "FROM repository WHERE id = ?1 AND type NOT LIKE '%-proxy'"
 
-static struct sql *query(const struct pin_policy *policy, const char *text)
+static struct sql *statement(const struct pin_policy *policy, const char *text)
 {
     return policy->txn ? sql_txn(policy->txn, text) : sql_read(policy->reader, text);
 }
@@ -40,21 +51,23 @@ static struct sql *query(const struct pin_policy *policy, const char *text)
 /* Fills the rest of *ret. False: the repository cannot have pins. */
 static bool policy_load(int64_t repo_id, struct pin_policy *ret)
 {
-    struct sql *q = query(ret, POLICY_SQL);
+    enum { NAME, TYPE, WRITE_POLICY, ALLOWS_REDEPLOY, KEEP_DELETED, HAS_PINS, REUSE_VERSIONS };
+    struct sql *q = sql_with(statement(ret, POLICY_SQL), repo_id);
     struct arena *a = ret->arena;
 
-    sql_with(q, repo_id);
     if (sql_row(q)) {
-        const char *policy = sql_str(q, 2, a);
-        ret->repo = sql_str(q, 0, a);
-        ret->type = sql_str(q, 1, a);
+        const char *policy = sql_str(q, WRITE_POLICY, a);
+        ret->repo = sql_str(q, NAME, a);
+        ret->type = sql_str(q, TYPE, a);
         ret->rules = type_rules(ret->type);
         ret->is_once = strcmp(policy, "once") == 0;
-        ret->allows_overwrites = !ret->is_once && (strcmp(policy, "allow") == 0 || sql_int(q, 3));
-        bool asks_to_keep = !sql_null(q, 4) && keeping_period_ms(sql_str(q, 4, NULL)) > 0;
+        ret->allows_overwrites =
+            !ret->is_once && (strcmp(policy, "allow") == 0 || sql_int(q, ALLOWS_REDEPLOY));
+        bool asks_to_keep =
+            !sql_null(q, KEEP_DELETED) && keeping_period_ms(sql_str(q, KEEP_DELETED, NULL)) > 0;
         ret->promises = !ret->allows_overwrites && (*policy || asks_to_keep);
-        ret->has_pins = sql_int(q, 5) != 0;
-        ret->allows_reuse = sql_int(q, 6) != 0;
+        ret->has_pins = sql_int(q, HAS_PINS) != 0;
+        ret->allows_reuse = sql_int(q, REUSE_VERSIONS) != 0;
     }
     sql_end(q);
     return ret->rules != NULL;
@@ -239,11 +252,11 @@ static struct holder other_spelling_find(const struct pin_policy *policy, const 
                                          const char *pattern)
 {
     struct sql *q =
-        query(policy, "SELECT a.path, a.version, a.name, b.sha256 FROM "
-                      "(SELECT path FROM artifact INDEXED BY artifact_by_folded_name "
-                      "WHERE repo_id = ?1 AND name = ?2 COLLATE NOCASE AND doc IS NOT NULL "
-                      "AND version GLOB ?3) found CROSS JOIN artifact a ON a.repo_id = ?1 "
-                      "AND a.path = found.path AND a.name = ?2 CROSS JOIN blob b ON b.id = a.blob_id");
+        statement(policy, "SELECT a.path, a.version, a.name, b.sha256 FROM "
+                          "(SELECT path FROM artifact INDEXED BY artifact_by_folded_name "
+                          "WHERE repo_id = ?1 AND name = ?2 COLLATE NOCASE AND doc IS NOT NULL "
+                          "AND version GLOB ?3) found CROSS JOIN artifact a ON a.repo_id = ?1 "
+                          "AND a.path = found.path AND a.name = ?2 CROSS JOIN blob b ON b.id = a.blob_id");
 
     sql_with(q, file->repo_id, file->name, pattern);
     return holder_find(policy, file, q);
@@ -253,11 +266,12 @@ static struct holder other_spelling_find(const struct pin_policy *policy, const 
 static struct holder pin_find(const struct pin_policy *policy, const struct written_file *file,
                               const char *pattern)
 {
-    struct sql *q = query(policy, "SELECT path, version, package, sha256 FROM pin "
-                                  "WHERE repo_id = ?1 AND path = ?2 AND (is_promoted OR ?5) UNION ALL "
-                                  "SELECT path, version, package, sha256 FROM pin INDEXED BY pin_by_version "
-                                  "WHERE repo_id = ?1 AND package = ?3 AND version_pattern = ?4 "
-                                  "AND (is_promoted OR ?5)");
+    struct sql *q =
+        statement(policy, "SELECT path, version, package, sha256 FROM pin "
+                          "WHERE repo_id = ?1 AND path = ?2 AND (is_promoted OR ?5) UNION ALL "
+                          "SELECT path, version, package, sha256 FROM pin INDEXED BY pin_by_version "
+                          "WHERE repo_id = ?1 AND package = ?3 AND version_pattern = ?4 "
+                          "AND (is_promoted OR ?5)");
 
     sql_with(q, file->repo_id, file->path, package_key(policy->arena, policy->type, file->name), pattern,
              policy->promises);

@@ -1,6 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds the advisories and blocks that apply to the packages inside an image or another package, which is
- * called their holder: pantera/meta/contents/findings.h. */
+ * called their *holder* (pantera/meta/contents/findings.h). contents_report takes these steps:
+ *
+ *   1. draft_read goes through the *components* of each SBOM and scan of the holder. A component is a package
+ *      with its version, or a vulnerability that a scanner has reported.
+ *   2. component_get evaluates each component only once, because many images share it: package_evaluate looks
+ *      up its advisories and blocks, and vulnerability_add turns a scanner's entry into a finding.
+ *   3. draft_add adds the findings to the *draft* of the report, and merges those that are the same.
+ *   4. The findings are sorted, the worst first, and draft_gaps lists what could not be checked.
+ *
+ * A *family* is a package format, and is *covered* if an advisory source has records for it. A *namesake* is
+ * a hosted package that only shares its name with public malware. */
 #include "pantera/meta/contents/findings.h"
 
 #include <stdlib.h>

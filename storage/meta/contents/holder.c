@@ -1,11 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists images and packages with their documents: pantera/meta/contents/holder.h. */
+/* Lists *holders*: images and package versions, each with the *documents* that say what it contains, such as
+ * SBOMs, scans and declared dependencies (pantera/meta/contents/holder.h).
+ *
+ * Each list is one query, whose rows images_list or packages_list turn into holders. The queries use these
+ * tables:
+ *
+ *   content_file         a manifest or a document that the leader has read, or has yet to read
+ *   content_link         the file `part` belongs to the file `whole`, as a platform does to its index
+ *   content_image        the digests of images; an older schema lacks it
+ *   downloaded_version   what was pulled, even if it has been deleted since */
 #include <stdlib.h>
 #include <string.h>
 
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "storage/meta/contents/internal.h"
 
 /* --- images --- */
@@ -62,28 +72,38 @@ void contents_each_image(struct meta_reader *r, contents_holder_cb *each, void *
     arena_release(&a);
 }
 
-#define SELECT_WHOLES(scanned_images)                                                                        \
-    "WITH RECURSIVE given AS (SELECT f.repo_id, f.path FROM json_each(?) j "                                 \
-    "CROSS JOIN content_file f ON f.id = j.value), "                                                         \
-    "reached (repo_id, path) AS (SELECT * FROM given " scanned_images                                        \
-    "UNION SELECT l.repo_id, l.whole FROM reached x "                                                        \
-    "CROSS JOIN content_link l ON l.repo_id = x.repo_id AND l.part = x.path) "                               \
-    "SELECT x.* FROM reached x CROSS JOIN content_file f ON f.repo_id = x.repo_id AND f.path = x.path "      \
-    "WHERE f.kind = '" CONTENT_IMAGE "'"
-#define SCANNED_IMAGES                                                                                       \
-    "UNION SELECT f.repo_id, f.path FROM given g "                                                           \
-    "CROSS JOIN content_image i ON i.digest = substr(g.path, 1, instr(g.path, '/') - 1) "                    \
-    "CROSS JOIN content_file f ON f.id = i.file_id "
+/* From the given rows of content_file up to the images that they are a part of. A scan belongs to each image
+ * whose digest is the first folder of its path. */
+static const char select_images_with[] =
+    "WITH RECURSIVE given AS ("
+    "  SELECT f.repo_id, f.path FROM json_each(?) j CROSS JOIN content_file f ON f.id = j.value), "
+    "reached (repo_id, path) AS ("
+    "  SELECT * FROM given"
+    "  UNION SELECT f.repo_id, f.path FROM given g"
+    "    CROSS JOIN content_image i ON i.digest = substr(g.path, 1, instr(g.path, '/') - 1)"
+    "    CROSS JOIN content_file f ON f.id = i.file_id"
+    "  UNION SELECT l.repo_id, l.whole FROM reached x"
+    "    CROSS JOIN content_link l ON l.repo_id = x.repo_id AND l.part = x.path) "
+    "SELECT x.* FROM reached x CROSS JOIN content_file f ON f.repo_id = x.repo_id AND f.path = x.path "
+    "WHERE f.kind = '" CONTENT_IMAGE "'";
+
+/* The same for a schema without content_image. */
+static const char select_images_without_scans[] =
+    "WITH RECURSIVE reached (repo_id, path) AS ("
+    "  SELECT f.repo_id, f.path FROM json_each(?) j CROSS JOIN content_file f ON f.id = j.value"
+    "  UNION SELECT l.repo_id, l.whole FROM reached x"
+    "    CROSS JOIN content_link l ON l.repo_id = x.repo_id AND l.part = x.path) "
+    "SELECT x.* FROM reached x CROSS JOIN content_file f ON f.repo_id = x.repo_id AND f.path = x.path "
+    "WHERE f.kind = '" CONTENT_IMAGE "'";
 
 void contents_images_with(struct meta_reader *r, const char *ids, contents_holder_cb *each, void *arg)
 {
+    const char *select = reader_has(r, "content_image") ? select_images_with : select_images_without_scans;
     struct arena a;
 
     arena_init(&a);
     const char *family = image_family(r, &a);
-    struct sql *q =
-        sql_query(r, reader_has(r, "content_image") ? SELECT_WHOLES(SCANNED_IMAGES) : SELECT_WHOLES(""), ids);
-    images_list(r, family, q, each, arg);
+    images_list(r, family, sql_query(r, select, ids), each, arg);
     arena_release(&a);
 }
 
@@ -123,22 +143,22 @@ struct contents_holder image_holder_at(struct meta_reader *r, struct arena *a, i
 
 /* --- packages --- */
 
-/* `ids`: those of the holder's rows f in content_file, between commas. */
-#define PACKAGE_COLUMNS(ids)                                                                                 \
-    "SELECT r.id, r.type, a.path, a.name, ifnull(a.version, ''), " ids ", iif(f.kind = '" CONTENT_UNREAD     \
-    "', ifnull(f.problem, '" NOT_READ_YET "'), NULL) "
-#define PACKAGE_TABLES                                                                                       \
-    "content_file f CROSS JOIN repository r ON r.id = f.repo_id "                                            \
+/* One row for each document of a package. */
+#define SELECT_PACKAGE_FILES                                                                                 \
+    "SELECT r.id, r.type, a.path, a.name, ifnull(a.version, ''), f.id, "                                     \
+    "iif(f.kind = '" CONTENT_UNREAD "', ifnull(f.problem, '" NOT_READ_YET "'), NULL) "                       \
+    "FROM content_file f CROSS JOIN repository r ON r.id = f.repo_id "                                       \
     "CROSS JOIN artifact a ON a.repo_id = f.repo_id AND a.path = f.path AND a.doc NOT NULL "
 
-/* Reads PACKAGE_COLUMNS. False: the file is a part of an image. */
+/* Reads the columns of SELECT_PACKAGE_FILES. IDS can have several documents, between commas.
+ * False: the file is a part of an image. */
 static bool package_describe(struct meta_reader *r, struct arena *a, struct sql *q,
                              struct contents_holder *ret)
 {
     enum { REPO_ID, TYPE, PATH, NAME, VERSION, IDS, PROBLEM };
     const char *type = sql_str(q, TYPE, a);
 
-    if (*type_versions(type))
+    if (type_has_images(type))
         return false;
     struct contents_part whole = { .path = sql_str(q, PATH, a),
                                    .is_stored = true,
@@ -177,28 +197,28 @@ static void packages_list(struct meta_reader *r, struct sql *q, contents_holder_
  * which tells generic files with one name apart. */
 void contents_packages_with(struct meta_reader *r, const char *ids, contents_holder_cb *each, void *arg)
 {
-    struct sql *q =
-        sql_query(r,
-                  PACKAGE_COLUMNS("group_concat(f.id)") "FROM json_each(?) j CROSS JOIN " PACKAGE_TABLES
-                                                        "WHERE f.id = j.value "
-                                                        "GROUP BY r.name, a.name, a.version, "
-                                                        "iif(f.kind = '" CONTENT_PACKAGE "', '', "
-                                                        "rtrim(a.path, replace(a.path, '/', '')))",
-                  ids);
+    struct sql *q = sql_query(
+        r,
+        "SELECT r.id, r.type, a.path, a.name, ifnull(a.version, ''), group_concat(f.id), "
+        "iif(f.kind = '" CONTENT_UNREAD "', ifnull(f.problem, '" NOT_READ_YET "'), NULL) "
+        "FROM json_each(?) j CROSS JOIN content_file f CROSS JOIN repository r ON r.id = f.repo_id "
+        "CROSS JOIN artifact a ON a.repo_id = f.repo_id AND a.path = f.path AND a.doc NOT NULL "
+        "WHERE f.id = j.value GROUP BY r.name, a.name, a.version, "
+        "iif(f.kind = '" CONTENT_PACKAGE "', '', rtrim(a.path, replace(a.path, '/', '')))", /* the folder */
+        ids);
 
     packages_list(r, q, each, arg);
 }
 
-#define SELECT_UNREAD PACKAGE_COLUMNS("f.id") "FROM " PACKAGE_TABLES "WHERE f.kind = '" CONTENT_UNREAD "'"
-#define SELECT_PARTLY_KNOWN                                                                                  \
-    PACKAGE_COLUMNS("f.id")                                                                                  \
-    "FROM " PACKAGE_TABLES "WHERE f.kind IN ('" CONTENT_UNREAD "', '" CONTENT_SBOM "') "                     \
-    "AND (f.dropped OR f.families IS NOT r.type)"
-
 void contents_each_partly_known(struct meta_reader *r, contents_holder_cb *each, void *arg)
 {
-    struct sql *q = sql_read(r, reader_has(r, "content_image") ? SELECT_PARTLY_KNOWN : SELECT_UNREAD);
+    struct sql *q;
 
+    if (reader_has(r, "content_image"))
+        q = sql_query(r, SELECT_PACKAGE_FILES "WHERE f.kind IN ('" CONTENT_UNREAD "', '" CONTENT_SBOM "') "
+                                              "AND (f.dropped OR f.families IS NOT r.type)");
+    else
+        q = sql_query(r, SELECT_PACKAGE_FILES "WHERE f.kind = '" CONTENT_UNREAD "'");
     packages_list(r, q, each, arg);
 }
 
@@ -226,7 +246,7 @@ bool contents_may_lack_downloaded(struct meta_reader *r, int64_t limit)
 
     while (!may_lack && sql_row(families)) {
         const char *family = sql_str(families, 0, NULL);
-        if (*type_versions(family))
+        if (type_has_images(family))
             continue;
         struct sql *q = sql_query(
             r,
@@ -247,10 +267,9 @@ bool contents_may_lack_downloaded(struct meta_reader *r, int64_t limit)
 bool contents_of_file(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
                       const char *path, struct contents_holder *ret)
 {
-    if (!*type_versions(type)) {
+    if (!type_has_images(type)) {
         struct sql *q =
-            sql_query(r, PACKAGE_COLUMNS("f.id") "FROM " PACKAGE_TABLES "WHERE f.repo_id = ? AND f.path = ?",
-                      repo_id, path);
+            sql_query(r, SELECT_PACKAGE_FILES "WHERE f.repo_id = ? AND f.path = ?", repo_id, path);
         bool found = sql_row(q) && package_describe(r, a, q, ret);
         sql_end(q);
         return found;

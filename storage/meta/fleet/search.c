@@ -1,5 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds the workloads that use stored images: pantera/meta/fleet/workload.h. */
+/* Finds the workloads that use stored images (pantera/meta/fleet/workload.h). Agents report the images of
+ * their workloads as rows of workload_image: a reference's `path`, whose last segment is its `leaf`, its
+ * `tag` and `pinned_digest`, and the `digest` that the container really runs.
+ *
+ * A search collects the rows that fit a file, a digest, a name, a package or a folder in s->matches, which
+ * workload.c lists. Its core is workload_search_file, which takes these steps for one tag or manifest:
+ *
+ *   1. image_identify collects all digests and tags by which a workload can know the image: its own, those of
+ *      the indexes that list it, and the digests of its platforms and their configurations.
+ *   2. digest_search finds the rows with such a digest, under any name.
+ *   3. tag_search finds those with such a tag, if their path leads to this repository (path_reaches).
+ *   4. unread_search stands in for the configuration's digest, while the leader has not read the manifest.
+ *
+ * An *attachment*, such as a signature, is in use if its *subject*, the image that it belongs to, is. */
 #include <string.h>
 
 #include "pantera/base/json.h"
@@ -7,6 +20,7 @@
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/policy/range.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "storage/meta/contents/internal.h"
 #include "storage/meta/fleet/internal.h"
 
@@ -94,7 +108,7 @@ static bool path_names_repository(struct workload_search *s, const char *path, c
     struct sql *q = sql_query(
         s->reader, "SELECT type FROM repository WHERE '/' || ?1 GLOB '*/' || name || '/' || ?2", path, name);
 
-    bool found = sql_row(q) && *type_versions(sql_str(q, 0, NULL));
+    bool found = sql_row(q) && type_has_images(sql_str(q, 0, NULL));
     sql_end(q);
     return found;
 }
@@ -368,7 +382,7 @@ bool workload_search_package(struct workload_search *s, const struct block_subje
     bool has_found = false;
     struct arena a;
 
-    if (s->is_idle || !*type_versions(wanted->kind))
+    if (s->is_idle || !type_has_images(wanted->kind))
         return false;
     const struct meta_format *rules = package_rules(s->arena, wanted->kind, wanted->key);
     json_t *repos = json_in(s->arena, json_object());

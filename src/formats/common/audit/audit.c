@@ -1,5 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The steps that the audit routes of the formats share. */
+/* The steps that the audit routes of the formats share. A client sends its packages, and gets their
+ * advisories: upstream's, and *ours*, which come from this server's advisory sources and blocks.
+ *
+ *   1. audit_look_up finds ours, for some packages in each turn of the loop.
+ *   2. audit_merger keeps them, with the format's function that adds them to an answer. The format then asks
+ *      its upstreams.
+ *   3. audit_answer, or one of its variants, hands the responses to answer_merge on the pool, which joins
+ *      them and adds ours.
+ *   4. merged_reply decides whether a missing source gives a warning or an error, and replies.
+ *
+ * The section "findings" has pure helpers for the formats' merge functions. */
 #include "src/formats/common/audit/audit.h"
 
 #include <stdlib.h>
@@ -73,9 +83,9 @@ struct merger {
     json_t *ours;
     json_t *others; /* the answers of further upstreams, as strings of any bytes */
     size_t others_bytes;
-    bool has_upstream;
-    bool needs_upstream;
-    bool must_be_complete;
+    bool has_upstream;       /* the repository is a proxy, or has one as a member */
+    bool needs_upstream;     /* our advisories cannot stand in for upstream's */
+    bool must_be_complete;   /* the repository wants an error instead of a warning */
     bool is_stale;           /* this server's advisories */
     const char *warning;     /* about their age, or NULL */
     bool is_unchecked;       /* neither they nor upstream's cover the format */
@@ -264,10 +274,9 @@ static void merged_reply(struct answer_task *t)
         return;
     }
     if (t->merger.must_be_complete && (some_failed || t->merger.is_unchecked || t->merger.is_stale)) {
+        const char *own_gap = t->merger.is_stale ? AUDIT_STALE : AUDIT_UNCHECKED;
         reply_fail_text(t->task.req, ERR_UPSTREAM, "the audit is incomplete: %s",
-                        some_failed          ? AUDIT_INCOMPLETE
-                        : t->merger.is_stale ? AUDIT_STALE
-                                             : AUDIT_UNCHECKED);
+                        some_failed ? AUDIT_INCOMPLETE : own_gap);
         return;
     }
     if (t->merger.is_unchecked)

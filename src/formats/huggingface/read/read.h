@@ -54,7 +54,7 @@ extern const struct document_kind hub_revision_kind;
 struct document hub_allowed_document(struct arena *a, const struct hub_model *model, const char *head);
 
 /* --- stored.c: format.stored_judge --- */
-void hub_stored_evaluate(struct http_request *req, const struct repo *asked, const struct repo *holder,
-                         const char *path, stored_send_fn *allowed);
+void hub_stored_evaluate(struct http_request *req, const struct repo *requested, const struct repo *member,
+                         const char *path, stored_send_fn *send_file);
 
 #endif
