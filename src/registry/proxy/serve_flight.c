@@ -243,7 +243,7 @@ static void variant_request(struct serve *s)
     turn_repeat(s);
 }
 
-/* Starts the turn over if the member has a copy that can stand in. Otherwise the next member gets its turn. */
+/* Starts the turn over if the member has a copy that can stand in. Otherwise goes on to the next member. */
 static void serve_failed(struct serve *s, struct flight_view *v)
 {
     const struct repo *proxy = serve_member(s), *asked = repo_ref_get(s->worker->registry, &s->repo);
