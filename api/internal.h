@@ -11,11 +11,13 @@
 #include "api/routes.def"
 #undef ROUTE
 
+struct scrape;
+
 extern const struct api_route api_routes[];
 extern const unsigned api_routes_count;
 
 /* --- metrics.c: each worker has its own counters; a reader adds them up --- */
-void process_metrics(struct buf *b); /* process_metrics.c */
+void process_metrics(struct scrape *s); /* process_metrics.c */
 void metrics_began(struct http_request *req);
 /* The request waited in gate.c. `current`: the node became current; otherwise the wait timed out. */
 void metrics_waited(struct http_request *req, bool current);
@@ -76,10 +78,10 @@ void events_stream(struct http_request *req, const char *greeting);
 void events_start(struct worker *w);
 void events_stop(void);
 /* --- operate/periodic.c --- */
-void periodic_metrics(struct buf *b, struct meta_reader *r);
-/* --- webhooks/courier.c. `names`: includes the metrics with names of webhooks --- */
+void periodic_metrics(struct scrape *s, struct meta_reader *r);
+/* --- webhooks/courier.c --- */
 void webhooks_stop(struct worker *w);
-void webhooks_metrics(struct buf *b, struct meta_reader *r, bool names);
+void webhooks_metrics(struct scrape *s, struct meta_reader *r);
 
 /* --- access_log.c --- */
 void access_log_write(struct http_request *req);

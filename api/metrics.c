@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Metrics in Prometheus' text format 0.0.4. Each worker writes only its own counters, and a scrape adds
- * them up. The atomics are relaxed, so a figure may lag by one request, but is never half written. */
+/* Counts requests, and answers a scrape with the metrics of all parts. Each worker writes only its own
+ * counters, and a scrape adds them up. The atomics are relaxed, so a figure may lag by one request, but is
+ * never half written. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,6 +26,7 @@
 #include "pantera/cluster/outbox.h"
 #include "pantera/http/tls.h"
 #include "pantera/base/json.h"
+#include "pantera/base/metrics.h"
 #include "pantera/meta/advisories/advisory.h"
 #include "pantera/meta/advisories/match.h"
 #include "pantera/meta/artifacts/blob.h"
@@ -37,17 +39,12 @@
 
 enum { WORKERS = 256, METHODS = 8, STATUSES = 600, ROUTES = 256 };
 
-/* Upper bounds of the duration buckets. The text is in seconds; one more bucket is +Inf. */
-static const struct {
-    uint64_t us;
-    const char *text;
-} bounds[] = {
-    { 100, "0.0001" },  { 250, "0.00025" }, { 500, "0.0005" },  { 1000, "0.001" },
-    { 2500, "0.0025" }, { 5000, "0.005" },  { 10000, "0.01" },  { 25000, "0.025" },
-    { 50000, "0.05" },  { 100000, "0.1" },  { 250000, "0.25" }, { 500000, "0.5" },
-    { 1000000, "1" },   { 2500000, "2.5" }, { 5000000, "5" },   { 10000000, "10" },
+/* Upper bounds of the duration buckets; one more bucket is +Inf. */
+static const uint64_t bounds_us[] = {
+    100,   250,    500,    1000,   2500,    5000,    10000,   25000,
+    50000, 100000, 250000, 500000, 1000000, 2500000, 5000000, 10000000,
 };
-enum { BOUNDS = sizeof bounds / sizeof *bounds };
+enum { BOUNDS = sizeof bounds_us / sizeof *bounds_us };
 
 struct counters {
     uint64_t requests[METHODS][STATUSES];
@@ -133,7 +130,7 @@ void metrics_finished(struct http_request *req)
     unsigned method = (unsigned)__builtin_ctz((unsigned)req->method | HTTP_M_OTHER);
     unsigned bucket = 0;
     bump(&c->requests[method][req->status > 0 && req->status < STATUSES ? req->status : 0], 1);
-    while (bucket < BOUNDS && us > bounds[bucket].us)
+    while (bucket < BOUNDS && us > bounds_us[bucket])
         bucket++;
     bump(&c->durations[bucket], 1);
     bump(&c->duration_us, us);
@@ -161,165 +158,116 @@ static uint64_t past_seconds(int64_t wall_ms)
     return time_is_ahead(wall_ms) ? 0 : (uint64_t)wall_ms / 1000;
 }
 
-static void head(struct buf *b, const char *name, const char *type, const char *help)
+static void request_metrics(struct scrape *s)
 {
-    buf_printf(b, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
-}
+    uint64_t finished = SUM(finished), began = SUM(began);
+    char status[16];
 
-static void one(struct buf *b, const char *name, const char *type, const char *help, uint64_t value)
-{
-    head(b, name, type, help);
-    buf_printf(b, "%s %llu\n", name, (unsigned long long)value);
-}
-
-static void render_requests(struct buf *b)
-{
-    head(b, "pantera_http_requests_total", "counter", "Total HTTP requests handled.");
     for (unsigned m = 0; m < METHODS; m++)
-        for (unsigned s = 0; s < STATUSES; s++) {
-            uint64_t n = sum(offsetof(struct counters, requests) + (m * STATUSES + s) * sizeof(uint64_t));
-            if (n)
-                buf_printf(b, "pantera_http_requests_total{method=\"%s\",status_code=\"%u\"} %llu\n",
-                           http_method_name((enum http_method)(1u << m)), s, (unsigned long long)n);
+        for (unsigned code = 0; code < STATUSES; code++) {
+            uint64_t n = SUM(requests[m][code]);
+            if (!n)
+                continue;
+            snprintf(status, sizeof status, "%u", code);
+            metric_add(s, METRIC_HTTP_REQUESTS_TOTAL, n,
+                       LABELS(http_method_name((enum http_method)(1u << m)), status));
         }
-    head(b, "pantera_api_requests_total", "counter", "Management API requests by endpoint.");
     for (unsigned r = 0; r < api_routes_count && r < ROUTES; r++) {
-        uint64_t n = sum(offsetof(struct counters, routes) + r * sizeof(uint64_t));
+        const char *method = http_method_name((enum http_method)api_routes[r].method);
+        uint64_t n = SUM(routes[r]);
         if (n)
-            buf_printf(b, "pantera_api_requests_total{method=\"%s\",route=\"%s\"} %llu\n",
-                       http_method_name((enum http_method)api_routes[r].method), api_routes[r].pattern,
-                       (unsigned long long)n);
+            metric_add(s, METRIC_API_REQUESTS_TOTAL, n, LABELS(method, api_routes[r].pattern));
     }
+    metric_set(s, METRIC_HTTP_ACTIVE_REQUESTS, began > finished ? began - finished : 0, NULL);
+    metric_set(s, METRIC_HTTP_CONNECTIONS, SUM(connections), NULL);
+    metric_set(s, METRIC_HTTP_REQUEST_BYTES_TOTAL, SUM(bytes_in), NULL);
+    metric_set(s, METRIC_HTTP_RESPONSE_BYTES_TOTAL, SUM(bytes_out), NULL);
 }
 
-static void render_durations(struct buf *b)
+static void duration_metrics(struct scrape *s)
 {
-    uint64_t below = 0;
-    head(b, "pantera_http_request_duration_seconds", "histogram",
-         "Time from the first byte of a request to the last byte of its response.");
-    for (unsigned i = 0; i <= BOUNDS; i++) {
-        below += sum(offsetof(struct counters, durations) + i * sizeof(uint64_t));
-        buf_printf(b, "pantera_http_request_duration_seconds_bucket{le=\"%s\"} %llu\n",
-                   i < BOUNDS ? bounds[i].text : "+Inf", (unsigned long long)below);
-    }
-    buf_printf(b, "pantera_http_request_duration_seconds_sum %.6f\n", (double)SUM(duration_us) / 1e6);
-    buf_printf(b, "pantera_http_request_duration_seconds_count %llu\n", (unsigned long long)below);
+    uint64_t counts[BOUNDS + 1];
+    struct durations durations = { bounds_us, BOUNDS, counts, SUM(duration_us) };
+
+    for (unsigned i = 0; i <= BOUNDS; i++)
+        counts[i] = SUM(durations[i]);
+    metric_add_durations(s, METRIC_HTTP_REQUEST_DURATION_SECONDS, &durations, NULL);
 }
 
-static void render_cluster(struct buf *b, const struct cluster *cluster)
+static void cluster_metrics(struct scrape *s, const struct cluster *cluster)
 {
     struct cluster_figures f;
     cluster_figures(cluster, &f);
-    one(b, "pantera_cluster_state", "gauge", "0 unavailable, 1 follower, 2 candidate, 3 leader.",
-        (uint64_t)f.state);
-    one(b, "pantera_cluster_current", "gauge", "1 if this node has confirmed that its data is up to date.",
-        cluster_current(cluster));
-    one(b, "pantera_cluster_leader_id", "gauge", "ID of the leader, or 0 if unknown.",
-        f.leader_id > 0 ? (uint64_t)f.leader_id : 0);
-    one(b, "pantera_cluster_term", "gauge", "Current Raft term.", f.term);
-    one(b, "pantera_cluster_last_index", "gauge", "Index of the last Raft log entry.", f.last_index);
-    one(b, "pantera_cluster_commit_index", "gauge", "Index of the last committed Raft log entry.",
-        f.commit_index);
-    one(b, "pantera_cluster_applied_index", "gauge", "Index of the last entry applied to the replica.",
-        f.applied_index);
-    one(b, "pantera_cluster_members", "gauge", "Number of cluster members.", f.members);
-    one(b, "pantera_cluster_reachable", "gauge", "Members that this node can reach.", f.reachable);
-    one(b, "pantera_cluster_slow_members", "gauge",
-        "Number of nodes that cannot serve reads because they apply writes too slowly.", f.slow);
-    head(b, "pantera_cluster_lag_seconds", "gauge",
-         "Age of the oldest write that this node has not applied.");
-    buf_printf(b, "pantera_cluster_lag_seconds %.3f\n", (double)f.lag_us / 1e6);
-    head(b, "pantera_cluster_round_trip_seconds", "gauge",
-         "Network round trip from this node to the leader.");
-    buf_printf(b, "pantera_cluster_round_trip_seconds %.4f\n", (double)f.round_trip_us / 1e6);
-    one(b, "pantera_cluster_remote", "gauge", "1 if this node is a remote member.",
-        cluster_is_remote(cluster));
-    one(b, "pantera_cluster_key_file_incomplete", "gauge",
-        "1 if meta.secrets.key_file is unreadable or lacks a key needed for a restore.",
-        f.key_file_incomplete);
-    one(b, "pantera_replica_damaged", "gauge", "1 if this node's replica or log is known to be damaged.",
-        f.damaged);
-    one(b, "pantera_replica_disputed", "gauge", "1 if the replicas differ and there is no majority.",
-        f.disputed);
-    one(b, "pantera_replica_compared_rows_total", "counter",
-        "Number of rows compared with other members' replicas.", f.compared_rows);
-    one(b, "pantera_replica_compared_timestamp_seconds", "gauge",
-        "Unix time of the last full replica comparison that this node ran as the leader.",
-        past_seconds(f.compared_ms));
-    one(b, "pantera_replica_replaced_timestamp_seconds", "gauge",
-        "Unix time when this node last discarded its replica to fetch a new copy.",
-        (uint64_t)f.set_aside_ms / 1000);
-    one(b, "pantera_cluster_batches_total", "counter", "Batches committed.", f.batches);
-    one(b, "pantera_cluster_operations_total", "counter", "Operations run on this node.", f.ops);
-    one(b, "pantera_cluster_snapshots_total", "counter", "Snapshots taken.", f.snapshots);
-    one(b, "pantera_cluster_elections_total", "counter", "Elections started by this node.", f.elections);
-    one(b, "pantera_cluster_lease_waits_total", "counter",
-        "Number of write acknowledgements that were delayed until a node's read lease expired.",
-        f.lease_waits);
-    head(b, "pantera_cluster_requests_waited_total", "counter",
-         "Requests that waited for this node to catch up, by outcome.");
-    for (unsigned i = 0; i < 2; i++)
-        buf_printf(b, "pantera_cluster_requests_waited_total{outcome=\"%s\"} %llu\n",
-                   i ? "current" : "refused",
-                   (unsigned long long)sum(offsetof(struct counters, waited) + i * sizeof(uint64_t)));
-    one(b, "pantera_cluster_log_bytes", "gauge", "Size of the Raft log on disk, in bytes.", f.log_bytes);
-    head(b, "pantera_cluster_commit_duration_seconds", "histogram",
-         "Time for a majority to store a batch, as measured by the leader.");
-    histogram_put(b, "pantera_cluster_commit_duration_seconds", "", f.commit_times);
-    head(b, "pantera_cluster_log_write_duration_seconds", "histogram", "Time to write log entries to disk.");
-    histogram_put(b, "pantera_cluster_log_write_duration_seconds", "", f.write_times);
+    metric_set(s, METRIC_CLUSTER_STATE, f.state, NULL);
+    metric_set(s, METRIC_CLUSTER_CURRENT, cluster_current(cluster), NULL);
+    metric_set(s, METRIC_CLUSTER_LEADER_ID, f.leader_id > 0 ? f.leader_id : 0, NULL);
+    metric_set(s, METRIC_CLUSTER_TERM, f.term, NULL);
+    metric_set(s, METRIC_CLUSTER_LAST_INDEX, f.last_index, NULL);
+    metric_set(s, METRIC_CLUSTER_COMMIT_INDEX, f.commit_index, NULL);
+    metric_set(s, METRIC_CLUSTER_APPLIED_INDEX, f.applied_index, NULL);
+    metric_set(s, METRIC_CLUSTER_MEMBERS, f.members, NULL);
+    metric_set(s, METRIC_CLUSTER_REACHABLE, f.reachable, NULL);
+    metric_set(s, METRIC_CLUSTER_SLOW_MEMBERS, f.slow, NULL);
+    metric_set(s, METRIC_CLUSTER_LAG_SECONDS, (double)f.lag_us / 1e6, NULL);
+    metric_set(s, METRIC_CLUSTER_ROUND_TRIP_SECONDS, (double)f.round_trip_us / 1e6, NULL);
+    metric_set(s, METRIC_CLUSTER_REMOTE, cluster_is_remote(cluster), NULL);
+    metric_set(s, METRIC_CLUSTER_KEY_FILE_INCOMPLETE, f.key_file_incomplete, NULL);
+    metric_set(s, METRIC_REPLICA_DAMAGED, f.damaged, NULL);
+    metric_set(s, METRIC_REPLICA_DISPUTED, f.disputed, NULL);
+    metric_set(s, METRIC_REPLICA_COMPARED_ROWS_TOTAL, f.compared_rows, NULL);
+    metric_set(s, METRIC_REPLICA_COMPARED_TIMESTAMP_SECONDS, past_seconds(f.compared_ms), NULL);
+    metric_set(s, METRIC_REPLICA_REPLACED_TIMESTAMP_SECONDS, f.set_aside_ms / 1000, NULL);
+    metric_set(s, METRIC_CLUSTER_BATCHES_TOTAL, f.batches, NULL);
+    metric_set(s, METRIC_CLUSTER_OPERATIONS_TOTAL, f.ops, NULL);
+    metric_set(s, METRIC_CLUSTER_SNAPSHOTS_TOTAL, f.snapshots, NULL);
+    metric_set(s, METRIC_CLUSTER_ELECTIONS_TOTAL, f.elections, NULL);
+    metric_set(s, METRIC_CLUSTER_LEASE_WAITS_TOTAL, f.lease_waits, NULL);
+    metric_set(s, METRIC_CLUSTER_REQUESTS_WAITED_TOTAL, SUM(waited[false]), LABELS("refused"));
+    metric_set(s, METRIC_CLUSTER_REQUESTS_WAITED_TOTAL, SUM(waited[true]), LABELS("current"));
+    metric_set(s, METRIC_CLUSTER_LOG_BYTES, f.log_bytes, NULL);
+    metric_add_histogram(s, METRIC_CLUSTER_COMMIT_DURATION_SECONDS, f.commit_times, NULL);
+    metric_add_histogram(s, METRIC_CLUSTER_LOG_WRITE_DURATION_SECONDS, f.write_times, NULL);
+}
+
+static void replica_metrics(struct scrape *s, struct meta_reader *r)
+{
+    metric_set(s, METRIC_CLUSTER_SCHEMA, meta_reader_schema(r), NULL);
+    metric_set(s, METRIC_PROGRAM_SCHEMA, meta_schema_known(), NULL);
+    metric_set(s, METRIC_STORE_GARBAGE_OBJECTS, garbage_count(r), NULL);
+    metric_set(s, METRIC_REPLICA_BYTES, meta_bytes(r) + meta_wal_bytes(), NULL);
 }
 
 /* Every node shows the same values, because they come from the replica. */
-static void render_jobs(struct buf *b, struct meta_reader *r)
+static void job_metrics(struct scrape *s, struct meta_reader *r)
 {
-    static const char *const series[] = { "backup", "metadata_backup", "verify", "check", "retention" };
-    enum { SERIES = sizeof series / sizeof *series };
-    struct job_outcome last[SERIES];
+    static const char *const kinds[] = { "backup", "metadata_backup", "verify", "check", "retention" };
 
-    for (unsigned i = 0; i < SERIES; i++)
-        job_outcome(r, series[i], &last[i]);
-    head(b, "pantera_job_last_end_timestamp_seconds", "gauge",
-         "Unix time when a job of each kind last finished, or 0 if never.");
-    for (unsigned i = 0; i < SERIES; i++)
-        buf_printf(b, "pantera_job_last_end_timestamp_seconds{kind=\"%s\"} %lld\n", series[i],
-                   (long long)past_seconds(last[i].ended_ms));
-    head(b, "pantera_job_last_success_timestamp_seconds", "gauge",
-         "Unix time when a job of each kind last succeeded, or 0 if never.");
-    for (unsigned i = 0; i < SERIES; i++)
-        buf_printf(b, "pantera_job_last_success_timestamp_seconds{kind=\"%s\"} %lld\n", series[i],
-                   (long long)(last[i].succeeded_ms / 1000));
-    head(b, "pantera_job_last_failed", "gauge", "1 if the last job of this kind failed.");
-    for (unsigned i = 0; i < SERIES; i++)
-        buf_printf(b, "pantera_job_last_failed{kind=\"%s\"} %d\n", series[i], last[i].failed);
-    one(b, "pantera_retention_configured", "gauge", "1 if any repository has retention rules.",
-        retention_wanted(r));
-    one(b, "pantera_download_history_shortened", "gauge",
-        "1 if max_rows has made the download history shorter than keep_days.",
-        download_history_is_shortened(r, clock_wall_ms()));
-    one(b, "pantera_deletions_held", "gauge",
-        "1 if the cluster was restored and deletions are still on hold.", deletions_held(r));
-    one(b, "pantera_copy", "gauge",
-        "1 if the cluster is a copy of another one and sends no webhooks or email.", takeover_get(r).is_copy);
-    one(b, "pantera_storages_disputed", "gauge",
-        "Storage locations that are claimed by another copy of this cluster.", storages_disputed(r));
+    for (unsigned i = 0; i < sizeof kinds / sizeof *kinds; i++) {
+        const struct labels *kind = LABELS(kinds[i]);
+        struct job_outcome last;
+        job_outcome(r, kinds[i], &last);
+        metric_set(s, METRIC_JOB_LAST_END_TIMESTAMP_SECONDS, past_seconds(last.ended_ms), kind);
+        metric_set(s, METRIC_JOB_LAST_SUCCESS_TIMESTAMP_SECONDS, last.succeeded_ms / 1000, kind);
+        metric_set(s, METRIC_JOB_LAST_FAILED, last.failed, kind);
+    }
+    metric_set(s, METRIC_RETENTION_CONFIGURED, retention_wanted(r), NULL);
+    metric_set(s, METRIC_DOWNLOAD_HISTORY_SHORTENED, download_history_is_shortened(r, clock_wall_ms()), NULL);
+    metric_set(s, METRIC_DELETIONS_HELD, deletions_held(r), NULL);
+    metric_set(s, METRIC_COPY, takeover_get(r).is_copy, NULL);
+    metric_set(s, METRIC_STORAGES_DISPUTED, storages_disputed(r), NULL);
 }
 
-static void render_shipping(struct buf *b, struct cluster *c)
+static void shipping_metrics(struct scrape *s, struct cluster *c)
 {
     struct shipping_report now;
 
     outbox_status(c, &now);
-    head(b, "pantera_backup_lag_seconds", "gauge",
-         "Age of the oldest change that is not yet in the continuous backup.");
-    buf_printf(b, "pantera_backup_lag_seconds %.3f\n", shipping_lag_seconds(&now));
-    head(b, "pantera_backup_state", "gauge", "State of the continuous backup (1 for the current state).");
+    metric_set(s, METRIC_BACKUP_LAG_SECONDS, shipping_lag_seconds(&now), NULL);
     for (enum shipping_state state = 0; state < SHIPPING_STATES; state++)
-        buf_printf(b, "pantera_backup_state{state=\"%s\"} %d\n", shipping_state_name(state),
-                   state == now.state);
+        metric_set(s, METRIC_BACKUP_STATE, state == now.state, LABELS(shipping_state_name(state)));
 }
 
-static void render_advisories(struct buf *b, struct meta_reader *r)
+static void advisory_metrics(struct scrape *s, struct meta_reader *r)
 {
     int64_t records = 0, newest_ms = 0, failing = 0;
     struct advisory_source *all;
@@ -332,91 +280,67 @@ static void render_advisories(struct buf *b, struct meta_reader *r)
         failing += *all[i].problem && json_has_text(advisory_sources_followed(r), all[i].name);
     }
     arena_release(&a);
-    one(b, "pantera_advisory_records", "gauge", "Stored OSV records.", (uint64_t)records);
-    one(b, "pantera_advisory_newest_timestamp_seconds", "gauge", "Date of the newest OSV record.",
-        (uint64_t)newest_ms / 1000);
-    one(b, "pantera_advisory_sources_failing", "gauge", "Number of failing advisory sources.",
-        (uint64_t)failing);
-    one(b, "pantera_advisory_matches_total", "counter",
-        "Number of times a new advisory or block matched a stored file, cluster-wide.",
-        (uint64_t)matches_total(r));
+    metric_set(s, METRIC_ADVISORY_RECORDS, records, NULL);
+    metric_set(s, METRIC_ADVISORY_NEWEST_TIMESTAMP_SECONDS, newest_ms / 1000, NULL);
+    metric_set(s, METRIC_ADVISORY_SOURCES_FAILING, failing, NULL);
+    metric_set(s, METRIC_ADVISORY_MATCHES_TOTAL, matches_total(r), NULL);
 }
 
-static void render_certificate(const char *use, const char *file, int64_t expires_ms, void *arg)
+static void certificate_metrics(const char *use, const char *file, int64_t expires_ms, void *scrape)
 {
-    struct buf *b = arg;
-    buf_printf(b, "pantera_certificate_expires_seconds{use=\"%s\",file=\"", use);
-    for (const char *s = file; *s; s++) {
-        if (*s == '"' || *s == '\\')
-            buf_u8(b, '\\');
-        buf_u8(b, (uint8_t)*s);
-    }
-    buf_printf(b, "\"} %lld\n", (long long)(expires_ms / 1000));
+    metric_set(scrape, METRIC_CERTIFICATE_EXPIRES_SECONDS, expires_ms / 1000, LABELS(use, file));
+}
+
+static void metrics_collect(struct scrape *s, struct worker *w)
+{
+    request_metrics(s);
+    duration_metrics(s);
+    tls_each_certificate(certificate_metrics, s);
+    cluster_metrics(s, w->cluster);
+    replica_metrics(s, w->reader);
+    job_metrics(s, w->reader);
+    periodic_metrics(s, w->reader);
+    fleet_metrics(s, w->reader);
+    shipping_metrics(s, w->cluster);
+    advisory_metrics(s, w->reader);
+    trust_metrics(s);
+    webhooks_metrics(s, w->reader);
+    disk_metrics(s);
+    blob_metrics(s);
+    dependencies_metrics(s);
+    upstream_metrics(s);
+    registry_metrics(s, w->reader);
+    space_metrics(s, w->reader);
+    sandbox_metrics(s);
+    directory_metrics(s);
+    resources_metrics(s);
+    cache_metrics(s);
+    work_metrics(s);
+    stall_metrics(s);
+    process_metrics(s);
+    metric_set(s, METRIC_UPSTREAM_FAILURES_TOTAL, upstream_failures(), NULL);
+    metric_set(s, METRIC_LOG_LINES_DROPPED_TOTAL, log_dropped(), NULL);
+    metric_set(s, METRIC_SIGN_IN_FAILURES_TOTAL, audit_failed_sign_ins(), NULL);
+    metric_set(s, METRIC_UPTIME_SECONDS, clock_uptime_ms() / 1000, NULL);
+    metric_set(s, METRIC_BUILD_INFO, 1, LABELS(PANTERA_VERSION));
 }
 
 /* `names`: includes the metrics with names of repositories and remotes. */
 static void metrics_render(struct http_request *req, bool names)
 {
+    struct arena a;
     struct buf b;
+
+    arena_init(&a);
+    struct scrape *s = scrape_new(&a, names);
+    metrics_collect(s, worker_of(req));
     buf_init(&b, MIB(8)); /* there may be hundreds of remotes */
-    render_requests(&b);
-    render_durations(&b);
-    uint64_t finished = SUM(finished), began = SUM(began);
-    one(&b, "pantera_http_active_requests", "gauge", "Requests currently in progress.",
-        began > finished ? began - finished : 0);
-    one(&b, "pantera_http_connections", "gauge",
-        "Number of open connections, as of the last completed request.", SUM(connections));
-    one(&b, "pantera_http_request_bytes_total", "counter", "Bytes received in request bodies.",
-        SUM(bytes_in));
-    one(&b, "pantera_http_response_bytes_total", "counter", "Bytes sent in responses.", SUM(bytes_out));
-    one(&b, "pantera_log_lines_dropped_total", "counter",
-        "Log lines that were dropped because standard output was not read in time.", log_dropped());
-    one(&b, "pantera_sign_in_failures_total", "counter", "Rejected sign-in attempts.",
-        audit_failed_sign_ins());
-    head(&b, "pantera_certificate_expires_seconds", "gauge",
-         "Expiry time of each certificate, as a Unix timestamp.");
-    tls_each_certificate(render_certificate, &b);
-    render_cluster(&b, worker_of(req)->cluster);
-    one(&b, "pantera_cluster_schema", "gauge",
-        "Cluster version (the schema version of the metadata database).",
-        (uint64_t)meta_reader_schema(worker_of(req)->reader));
-    one(&b, "pantera_program_schema", "gauge", "Newest schema version that this node supports.",
-        (uint64_t)meta_schema_known());
-    one(&b, "pantera_store_garbage_objects", "gauge", "Number of stored objects awaiting garbage collection.",
-        garbage_count(worker_of(req)->reader));
-    one(&b, "pantera_replica_bytes", "gauge", "Size of the metadata on disk, including its write-ahead log.",
-        meta_bytes(worker_of(req)->reader) + meta_wal_bytes());
-    render_jobs(&b, worker_of(req)->reader);
-    periodic_metrics(&b, worker_of(req)->reader);
-    fleet_metrics(&b, worker_of(req)->reader);
-    render_shipping(&b, worker_of(req)->cluster);
-    render_advisories(&b, worker_of(req)->reader);
-    trust_metrics(&b);
-    webhooks_metrics(&b, worker_of(req)->reader, names);
-    disk_metrics(&b, names);
-    blob_metrics(&b, names);
-    dependencies_metrics(&b, names);
-    one(&b, "pantera_upstream_failures_total", "counter",
-        "Number of times an upstream failed or asked Pantera to back off.", upstream_failures());
-    if (names)
-        upstream_metrics(&b);
-    registry_metrics(&b, names);
-    space_metrics(&b, worker_of(req)->reader, names);
-    sandbox_metrics(&b, names);
-    directory_metrics(&b);
-    resources_metrics(&b);
-    cache_metrics(&b);
-    work_metrics(&b);
-    stall_metrics(&b);
-    process_metrics(&b);
-    one(&b, "pantera_uptime_seconds", "gauge", "Time since the process started.", clock_uptime_ms() / 1000);
-    head(&b, "pantera_build_info", "gauge", "Version.");
-    buf_printf(&b, "pantera_build_info{version=\"%s\"} 1\n", PANTERA_VERSION);
-    if (buf_err(&b))
+    if (scrape_write(s, &b) != OK)
         reply_fail(req, ERR_INTERNAL, NULL);
     else
         http_reply(req, 200, "text/plain; version=0.0.4; charset=utf-8", b.data, b.length);
     buf_free(&b);
+    arena_release(&a);
 }
 
 /* A client sends credentials to get metrics by name, so wrong credentials or a missing permission

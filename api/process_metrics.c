@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "api/internal.h"
+#include "pantera/base/metrics.h"
 
 static double resident_bytes(void)
 {
@@ -30,24 +31,16 @@ static double open_files(void)
     return n;
 }
 
-void process_metrics(struct buf *b)
+void process_metrics(struct scrape *s)
 {
     struct rusage used = { 0 };
     struct rlimit files = { 0 };
     (void)getrusage(RUSAGE_SELF, &used);
     (void)getrlimit(RLIMIT_NOFILE, &files);
-    const struct {
-        const char *name, *type, *help;
-        double value;
-    } rows[] = {
-        { "process_cpu_seconds_total", "counter", "Total CPU time used.",
-          (double)(used.ru_utime.tv_sec + used.ru_stime.tv_sec) +
-              (double)(used.ru_utime.tv_usec + used.ru_stime.tv_usec) / 1e6 },
-        { "process_resident_memory_bytes", "gauge", "Resident memory.", resident_bytes() },
-        { "process_open_fds", "gauge", "Open file descriptors.", open_files() },
-        { "process_max_fds", "gauge", "Maximum number of open file descriptors.", (double)files.rlim_cur },
-    };
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
-        (void)buf_printf(b, "# HELP %s %s\n# TYPE %s %s\n%s %.15g\n", rows[i].name, rows[i].help,
-                         rows[i].name, rows[i].type, rows[i].name, rows[i].value);
+    double cpu_seconds = (double)(used.ru_utime.tv_sec + used.ru_stime.tv_sec) +
+                         (double)(used.ru_utime.tv_usec + used.ru_stime.tv_usec) / 1e6;
+    metric_set(s, METRIC_PROCESS_CPU_SECONDS_TOTAL, cpu_seconds, NULL);
+    metric_set(s, METRIC_PROCESS_RESIDENT_MEMORY_BYTES, resident_bytes(), NULL);
+    metric_set(s, METRIC_PROCESS_OPEN_FDS, open_files(), NULL);
+    metric_set(s, METRIC_PROCESS_MAX_FDS, (double)files.rlim_cur, NULL);
 }

@@ -5,6 +5,7 @@
 #include "api/fleet/fleet.h"
 #include "api/internal.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/metrics.h"
 #include "pantera/meta/fleet/need.h"
 #include "pantera/meta/fleet/threat.h"
 
@@ -119,7 +120,7 @@ void agents_delete(struct http_request *req)
 
 /* --- metrics --- */
 
-void fleet_metrics(struct buf *b, struct meta_reader *r)
+void fleet_metrics(struct scrape *s, struct meta_reader *r)
 {
     int64_t now_ms = clock_wall_ms(), by_status[AGENT_STATUSES] = { 0 }, outdated = 0, workloads = 0;
     struct arena a;
@@ -133,18 +134,9 @@ void fleet_metrics(struct buf *b, struct meta_reader *r)
         workloads += agents[i].workload_count;
     }
     arena_release(&a);
-    (void)buf_puts(b, "# HELP pantera_agents Registered agents.\n# TYPE pantera_agents gauge\n");
     for (enum agent_status status = 0; status < AGENT_STATUSES; status++)
-        (void)buf_printf(b, "pantera_agents{status=\"%s\"} %lld\n", agent_status_name(status),
-                         (long long)by_status[status]);
-    (void)buf_printf(
-        b,
-        "# HELP pantera_inventories_outdated Agents whose inventory is not confirmed, which pauses "
-        "image retention.\n"
-        "# TYPE pantera_inventories_outdated gauge\npantera_inventories_outdated %lld\n"
-        "# HELP pantera_workloads Entries in the inventories of all agents.\n"
-        "# TYPE pantera_workloads gauge\npantera_workloads %lld\n"
-        "# HELP pantera_workload_threats Blocked, malicious, vulnerable or deleted images in use.\n"
-        "# TYPE pantera_workload_threats gauge\npantera_workload_threats %lld\n",
-        (long long)outdated, (long long)workloads, (long long)(count ? workload_threats_count(r, 0) : 0));
+        metric_set(s, METRIC_AGENTS, (double)by_status[status], LABELS(agent_status_name(status)));
+    metric_set(s, METRIC_INVENTORIES_OUTDATED, (double)outdated, NULL);
+    metric_set(s, METRIC_WORKLOADS, (double)workloads, NULL);
+    metric_set(s, METRIC_WORKLOAD_THREATS, count ? (double)workload_threats_count(r, 0) : 0, NULL);
 }

@@ -9,6 +9,8 @@
 #include "pantera/meta/fleet/workload.h"
 #include "pantera/worker/periodic.h"
 
+struct scrape;
+
 /* No repository's name begins with a dot, so this prefix of the dialect also works on a shared port. */
 #define AGENT_PREFIX "/.panguard"
 #define AGENT_ROUTES AGENT_PREFIX "/api/agents"
@@ -24,7 +26,7 @@ MUST_USE enum err agent_rate(struct http_request *req, struct why *why);
 bool agent_of_path(struct http_request *req, struct agent *ret);
 /* Deletes that agent; `then` is as for api_propose. */
 void agent_delete(struct http_request *req, void (*then)(struct http_request *req, json_t *result));
-void fleet_metrics(struct buf *b, struct meta_reader *r);
+void fleet_metrics(struct scrape *s, struct meta_reader *r);
 
 /* --- workloads.c; any thread --- */
 

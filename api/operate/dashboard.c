@@ -254,8 +254,8 @@ static void flush(struct worker *w)
         .home = &w->loop,
         .on_done = flushed,
         .args = json_pack("{s:i, s:s, s:o, s:o, s:o*, s:o}", "node", cluster_node_id(w->cluster), "start",
-                          node.start, "minutes", minutes, "repositories", usage_take(), "disk", disk_json(),
-                          "callers", callers_take(w)),
+                          node.start, "minutes", minutes, "repositories", usage_take(w->reader), "disk",
+                          disk_json(), "callers", callers_take(w)),
     };
     flushing = true;
     node.dirty = false;

@@ -15,6 +15,7 @@
 #include "pantera/auth/scim_sync.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/base/metrics.h"
 #include "pantera/jobs.h"
 #include "pantera/meta/job.h"
 #include "pantera/meta/time.h"
@@ -79,15 +80,11 @@ void periodic_list(struct http_request *req)
     reply_json(req, 200, json_pack("{s:o}", "items", items));
 }
 
-void periodic_metrics(struct buf *b, struct meta_reader *r)
+void periodic_metrics(struct scrape *s, struct meta_reader *r)
 {
-    (void)buf_puts(
-        b, "# HELP pantera_periodic_failing 1 if the last run of this periodic task failed or is stuck.\n"
-           "# TYPE pantera_periodic_failing gauge\n");
     for (unsigned i = 0; i < ROWS; i++) {
         struct periodic_state state;
         (void)periodic_state_get(r, rows[i].name, &state);
-        (void)buf_printf(b, "pantera_periodic_failing{work=\"%s\"} %d\n", rows[i].name,
-                         periodic_state_is_bad(&state));
+        metric_set(s, METRIC_PERIODIC_FAILING, periodic_state_is_bad(&state), LABELS(rows[i].name));
     }
 }

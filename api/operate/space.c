@@ -8,7 +8,7 @@
 #include "api/internal.h"
 #include "api/repositories/group_names.h"
 #include "pantera/base/json.h"
-#include "pantera/base/strbuf.h"
+#include "pantera/base/metrics.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/build_cache.h"
 #include "pantera/meta/artifacts/package.h"
@@ -170,7 +170,7 @@ void space_get(struct http_request *req)
 
 /* --- metrics --- */
 
-void space_metrics(struct buf *b, struct meta_reader *r, bool names)
+void space_metrics(struct scrape *s, struct meta_reader *r)
 {
     struct search_repo *repos;
     unsigned count, nearly_full = 0;
@@ -178,7 +178,6 @@ void space_metrics(struct buf *b, struct meta_reader *r, bool names)
     struct arena a;
 
     arena_init(&a);
-    struct strbuf sizes = strbuf_in(&a), quotas = strbuf_in(&a);
     search_repos(r, &a, &repos, &count, &is_whole);
     for (unsigned i = 0; i < count; i++) {
         const struct search_repo *repo = &repos[i];
@@ -186,21 +185,10 @@ void space_metrics(struct buf *b, struct meta_reader *r, bool names)
             continue;
         long long bytes = repository_usage_get(r, repo->id).bytes, quota = repository_quota(r, repo->id);
         nearly_full += is_nearly_full(r, repo->id, repo->type, bytes, quota);
-        strbuf_printf(&sizes, "pantera_repository_size_bytes{repo=\"%s\"} %lld\n", repo->name, bytes);
+        metric_set(s, METRIC_REPOSITORY_SIZE_BYTES, (double)bytes, LABELS(repo->name));
         if (quota > 0)
-            strbuf_printf(&quotas, "pantera_repository_quota_bytes{repo=\"%s\"} %lld\n", repo->name, quota);
+            metric_set(s, METRIC_REPOSITORY_QUOTA_BYTES, (double)quota, LABELS(repo->name));
     }
-    (void)buf_printf(
-        b,
-        "# HELP pantera_quotas_nearly_full Hosted repositories at 90 percent of their quota or more.\n"
-        "# TYPE pantera_quotas_nearly_full gauge\npantera_quotas_nearly_full %u\n",
-        nearly_full);
-    if (names)
-        (void)buf_printf(b,
-                         "# HELP pantera_repository_size_bytes Size of a repository, without deleted files.\n"
-                         "# TYPE pantera_repository_size_bytes gauge\n%s"
-                         "# HELP pantera_repository_quota_bytes Quota of a repository, if it has one.\n"
-                         "# TYPE pantera_repository_quota_bytes gauge\n%s",
-                         sizes.text, quotas.text);
+    metric_set(s, METRIC_QUOTAS_NEARLY_FULL, nearly_full, NULL);
     arena_release(&a);
 }

@@ -17,6 +17,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
+#include "pantera/base/metrics.h"
 
 enum {
     ROUND_EVENTS = 32,
@@ -344,7 +345,7 @@ void webhooks_stop(struct worker *w)
 
 /* --- metrics --- */
 
-void webhooks_metrics(struct buf *b, struct meta_reader *r, bool names)
+void webhooks_metrics(struct scrape *s, struct meta_reader *r)
 {
     struct webhook *hooks;
     struct arena a;
@@ -352,23 +353,12 @@ void webhooks_metrics(struct buf *b, struct meta_reader *r, bool names)
 
     arena_init(&a);
     unsigned count = webhook_list(r, &a, NULL, &hooks);
-    for (unsigned i = 0; i < count; i++)
+    for (unsigned i = 0; i < count; i++) {
         failing += hooks[i].failures > 0;
-    (void)buf_printf(b,
-                     "# HELP pantera_webhook_attempts_total Events that this node has sent to webhooks.\n"
-                     "# TYPE pantera_webhook_attempts_total counter\n"
-                     "pantera_webhook_attempts_total{outcome=\"delivered\"} %llu\n"
-                     "pantera_webhook_attempts_total{outcome=\"failed\"} %llu\n"
-                     "# HELP pantera_webhooks_failing Webhooks whose last attempt has failed.\n"
-                     "# TYPE pantera_webhooks_failing gauge\n"
-                     "pantera_webhooks_failing %u\n",
-                     (unsigned long long)atomic_load(&delivered), (unsigned long long)atomic_load(&failed),
-                     failing);
-    if (names && count)
-        (void)buf_puts(b, "# HELP pantera_webhook_waiting Events that wait for another attempt.\n"
-                          "# TYPE pantera_webhook_waiting gauge\n");
-    for (unsigned i = 0; names && i < count; i++) /* order.c allows no name that needs escaping */
-        (void)buf_printf(b, "pantera_webhook_waiting{webhook=\"%s\"} %lld\n", hooks[i].name,
-                         (long long)hooks[i].waiting);
+        metric_set(s, METRIC_WEBHOOK_WAITING, (double)hooks[i].waiting, LABELS(hooks[i].name));
+    }
+    metric_set(s, METRIC_WEBHOOKS_FAILING, failing, NULL);
+    metric_set(s, METRIC_WEBHOOK_ATTEMPTS_TOTAL, (double)delivered, LABELS("delivered"));
+    metric_set(s, METRIC_WEBHOOK_ATTEMPTS_TOTAL, (double)failed, LABELS("failed"));
     arena_release(&a);
 }

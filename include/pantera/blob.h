@@ -19,7 +19,6 @@
 #include <stdint.h>
 
 #include "pantera/base/arena.h"
-#include "pantera/base/buf.h"
 #include "pantera/base/digest.h"
 #include "pantera/base/err.h"
 #include "pantera/base/loop.h"
@@ -27,6 +26,7 @@
 #include "pantera/client.h"
 
 struct blob_store;
+struct scrape;
 
 /* Opens the object as a file, which the caller closes. NOT_FOUND: it is not parked. */
 typedef enum err blob_parked_fn(const char *name, const char *key, int *ret_fd, struct why *why, void *arg);
@@ -243,9 +243,8 @@ unsigned blob_redirect_seconds(const struct blob_store *s, int64_t size);
 MUST_USE enum err blob_presign(struct blob_store *s, const char *key, unsigned seconds, struct arena *arena,
                                char **ret_url);
 
-/* Latency and errors of this process's stores, as Prometheus text. `names` false: leaves out
- * stores whose names contain a repository. */
-void blob_metrics(struct buf *b, bool names);
+/* Latency and errors of this process's stores. */
+void blob_metrics(struct scrape *scrape);
 
 void blob_key_new(char ret_key[48]); /* "blobs/ab/abcd…" */
 /* Keys for objects that will be written one after the other. They are in one folder and in ascending order,

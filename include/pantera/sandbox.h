@@ -12,6 +12,8 @@
 
 #include "pantera/sandbox/parcel.h"
 
+struct scrape;
+
 struct sandbox_job {    /* static const */
     const char *name;   /* for the log, metrics and fault points */
     size_t call_size;   /* the helper begins with a zeroed call */
@@ -49,7 +51,7 @@ struct parcel *sandbox_ask(void);
 void sandbox_enable(void);
 /* Ends the helpers that have been idle for a while, or all idle ones. Call it every few seconds. */
 void sandbox_tidy(bool all);
-void sandbox_metrics(struct buf *b, bool names); /* Prometheus text; `names`: with those of repositories */
+void sandbox_metrics(struct scrape *s);
 
 /* The server starts its own program under this name, and main() must then call sandbox_main. */
 #define SANDBOX_PROGRAM "pantera-sandbox"

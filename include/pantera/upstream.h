@@ -24,6 +24,8 @@
 #include "pantera/base/release.h"
 #include "pantera/client.h"
 
+struct scrape;
+
 /* --- remotes --- */
 
 struct upstream_remote {
@@ -168,8 +170,8 @@ enum err upstream_allow(const char *const *networks, struct why *why);
  * borrowed, or NULL. Call it once, at the start. */
 enum err upstream_allow_aws(const char *const *urls, struct why *why);
 
-/* Figures about each remote as Prometheus text, with the remotes' URLs. Any thread. */
-void upstream_metrics(struct buf *b);
+/* Figures about each remote. Any thread. */
+void upstream_metrics(struct scrape *scrape);
 uint64_t upstream_failures(void); /* of all remotes together, for scrapers that may not see names */
 
 #endif

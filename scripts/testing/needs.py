@@ -45,6 +45,7 @@ GROUPS = {
     # Areas
     "api": "browser node",
     "auth": "images node",
+    "base": "prometheus",
     "chaos": "balancers maven node",
     "cli": f"{CLIENTS} ldap shells",
     "cluster": "gradle images maven node",

@@ -10,6 +10,7 @@
 
 #include "pantera/base/ids.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/metrics.h"
 #include "pantera/base/resources.h"
 
 #define USUAL_BUDGET MIB(120)
@@ -340,36 +341,23 @@ void cache_close(struct cache *c)
 
 /* --- metrics --- */
 
-static void metric_write(struct buf *b, const char *name, const char *type, const char *help,
-                         const uint64_t values[CACHE_KINDS])
+void cache_metrics(struct scrape *s)
 {
-    (void)buf_printf(b, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
-    for (unsigned kind = 0; kind < CACHE_KINDS; kind++)
-        (void)buf_printf(b, "%s{cache=\"%s\"} %llu\n", name, kinds[kind].name,
-                         (unsigned long long)values[kind]);
-}
-
-void cache_metrics(struct buf *b)
-{
-    uint64_t bytes[CACHE_KINDS] = { 0 }, hits[CACHE_KINDS] = { 0 }, loads[CACHE_KINDS] = { 0 },
-             evictions[CACHE_KINDS] = { 0 };
+    uint64_t hits[CACHE_KINDS] = { 0 }, loads[CACHE_KINDS] = { 0 }, evictions[CACHE_KINDS] = { 0 };
 
     pthread_mutex_lock(&list_lock);
     for (const struct cache *c = open_caches; c; c = c->next) {
-        bytes[c->kind] = kinds[c->kind].bytes;
         hits[c->kind] += c->hits;
         loads[c->kind] += c->loads;
         evictions[c->kind] += c->evictions;
     }
     pthread_mutex_unlock(&list_lock);
-    (void)buf_printf(b,
-                     "# HELP pantera_memory_cache_limit_bytes The budget of all caches in memory.\n"
-                     "# TYPE pantera_memory_cache_limit_bytes gauge\npantera_memory_cache_limit_bytes %llu\n",
-                     (unsigned long long)budget);
-    metric_write(b, "pantera_memory_cache_bytes", "gauge", "Memory that a cache uses.", bytes);
-    metric_write(b, "pantera_memory_cache_hits_total", "counter", "Number of cache hits.", hits);
-    metric_write(b, "pantera_memory_cache_loads_total", "counter",
-                 "Number of entries loaded into the cache after a miss or an update.", loads);
-    metric_write(b, "pantera_memory_cache_evictions_total", "counter",
-                 "Entries that were evicted to free memory.", evictions);
+    metric_set(s, METRIC_MEMORY_CACHE_LIMIT_BYTES, (double)budget, NULL);
+    for (unsigned kind = 0; kind < CACHE_KINDS; kind++) {
+        const struct labels *cache = LABELS(kinds[kind].name);
+        metric_set(s, METRIC_MEMORY_CACHE_BYTES, (double)kinds[kind].bytes, cache);
+        metric_set(s, METRIC_MEMORY_CACHE_HITS_TOTAL, (double)hits[kind], cache);
+        metric_set(s, METRIC_MEMORY_CACHE_LOADS_TOTAL, (double)loads[kind], cache);
+        metric_set(s, METRIC_MEMORY_CACHE_EVICTIONS_TOTAL, (double)evictions[kind], cache);
+    }
 }

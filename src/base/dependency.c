@@ -10,6 +10,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/base/metrics.h"
 #include "pantera/base/url_mask.h"
 
 enum { ENTRIES_MAX = 512, MESSAGE_BYTES = 256, REMIND_MS = 60000 };
@@ -198,50 +199,22 @@ json_t *dependencies_failing(size_t limit)
     return list;
 }
 
-/* Returns the label that names the dependency, or "". A storage that belongs to a repository has the
- * repository's id and a slash in its name. Names need no escaping. */
-static const char *name_label(const struct dependency *d, bool names, struct arena *a)
-{
-    if (d->kind == DEPENDENCY_STORAGE && (names || !strchr(d->name, '/')))
-        return arena_printf(a, "store=\"%s\",", d->name);
-    if (d->kind == DEPENDENCY_UPSTREAM && names)
-        return arena_printf(a, "repository=\"%s\",", d->name);
-    return "";
-}
-
 /* Counts the failing dependencies by their labels. The series without a name exist even while nothing
  * fails, so that a query can tell a healthy node from one that lacks the metric. */
-static void metric_put(struct buf *b, const char *metric, enum dependency_kind kind, bool names)
+void dependencies_metrics(struct scrape *s)
 {
-    struct arena a;
-    const char *labels;
-    json_t *counts = json_object(), *count;
-
-    arena_init(&a);
-    for (unsigned reason = 0; reason < REASONS; reason++)
-        json_object_set_new(counts, arena_printf(&a, "reason=\"%s\"", reason_names[reason]), json_integer(0));
-    for (const struct entry *e = entries; e; e = e->next) {
-        if (!entry_is_state(e, kind))
-            continue;
-        labels = arena_printf(&a, "%sreason=\"%s\"", name_label(&e->dependency, names, &a),
-                              reason_names[e->reason]);
-        json_object_set_new(counts, labels,
-                            json_integer(json_integer_value(json_object_get(counts, labels)) + 1));
+    for (unsigned reason = 0; reason < REASONS; reason++) {
+        metric_set(s, METRIC_STORE_FAILING, 0, LABELS(NULL, reason_names[reason]));
+        metric_set(s, METRIC_UPSTREAM_FAILING, 0, LABELS(NULL, reason_names[reason]));
     }
-    buf_printf(b,
-               "# HELP %s Number of %ss that are failing on this node, after retries.\n"
-               "# TYPE %s gauge\n",
-               metric, kind_names[kind], metric);
-    json_object_foreach (counts, labels, count)
-        buf_printf(b, "%s{%s} %lld\n", metric, labels, (long long)json_integer_value(count));
-    json_decref(counts);
-    arena_release(&a);
-}
-
-void dependencies_metrics(struct buf *b, bool names)
-{
     lock_and_expire();
-    metric_put(b, "pantera_store_failing", DEPENDENCY_STORAGE, names);
-    metric_put(b, "pantera_upstream_failing", DEPENDENCY_UPSTREAM, names);
+    for (const struct entry *e = entries; e; e = e->next) {
+        const char *name = e->dependency.name, *reason = reason_names[e->reason];
+        if (entry_is_state(e, DEPENDENCY_STORAGE))
+            metric_add(s, METRIC_STORE_FAILING, 1,
+                       LABELS(scrape_shows_storage(s, name) ? name : NULL, reason));
+        if (entry_is_state(e, DEPENDENCY_UPSTREAM))
+            metric_add(s, METRIC_UPSTREAM_FAILING, 1, LABELS(scrape_shows_names(s) ? name : NULL, reason));
+    }
     pthread_mutex_unlock(&lock);
 }

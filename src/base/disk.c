@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "pantera/base/log.h"
+#include "pantera/base/metrics.h"
 
 #define MIB(n) ((uint64_t)(n) << 20)
 #define BALLAST MIB(32)
@@ -332,28 +333,25 @@ bool disk_home(uint64_t *ret_free_bytes, uint64_t *ret_size_bytes)
     return d != NULL;
 }
 
-void disk_metrics(struct buf *b, bool names)
+/* A storage that was given another folder is still watched in the old one while anything uses it. */
+static bool is_newest_of_its_name(const struct disk *d)
 {
-    static const struct {
-        const char *name, *help;
-        size_t at;
-    } rows[] = {
-        { "pantera_disk_free_bytes", "Free space on each volume that this node writes to, in bytes.",
-          offsetof(struct disk, free) },
-        { "pantera_disk_size_bytes", "Size of each volume that this node writes to, in bytes.",
-          offsetof(struct disk, size) },
-        { "pantera_disk_reserve_bytes", "Minimum free space required to accept uploads, in bytes.",
-          offsetof(struct disk, reserve) },
-    };
+    const struct disk *newest = all.first;
 
+    while (newest != d && strcmp(newest->name, d->name) != 0)
+        newest = newest->next;
+    return newest == d;
+}
+
+void disk_metrics(struct scrape *s)
+{
     pthread_mutex_lock(&all.lock);
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        (void)buf_printf(b, "# HELP %s %s\n# TYPE %s gauge\n", rows[i].name, rows[i].help, rows[i].name);
-        for (const struct disk *d = all.first; d; d = d->next)
-            if (names || !strchr(d->name, '/'))
-                (void)buf_printf(
-                    b, "%s{volume=\"%s\"} %llu\n", rows[i].name, d->name,
-                    (unsigned long long)*(const _Atomic uint64_t *)((const char *)d + rows[i].at));
+    for (const struct disk *d = all.first; d; d = d->next) {
+        if (!scrape_shows_storage(s, d->name) || !is_newest_of_its_name(d))
+            continue;
+        metric_set(s, METRIC_DISK_FREE_BYTES, (double)d->free, LABELS(d->name));
+        metric_set(s, METRIC_DISK_SIZE_BYTES, (double)d->size, LABELS(d->name));
+        metric_set(s, METRIC_DISK_RESERVE_BYTES, (double)d->reserve, LABELS(d->name));
     }
     pthread_mutex_unlock(&all.lock);
 }

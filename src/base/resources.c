@@ -10,6 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "pantera/base/metrics.h"
+
 /* The remaining five sixteenths are for caches, connections, password hashes and the replica. */
 static const struct {
     const char *name;
@@ -153,17 +155,10 @@ uint64_t memory_for_helper(void)
     return node.memory_limited ? node.memory_bytes / 2 : 0;
 }
 
-void resources_metrics(struct buf *b)
+void resources_metrics(struct scrape *s)
 {
-    (void)buf_printf(b,
-                     "# HELP pantera_cores Processors that this node may use.\n"
-                     "# TYPE pantera_cores gauge\npantera_cores %u\n"
-                     "# HELP pantera_memory_limit_bytes Memory that this node may use.\n"
-                     "# TYPE pantera_memory_limit_bytes gauge\npantera_memory_limit_bytes %llu\n"
-                     "# HELP pantera_memory_reserved_bytes Memory that jobs and uploads have reserved.\n"
-                     "# TYPE pantera_memory_reserved_bytes gauge\n",
-                     node.cores, (unsigned long long)node.memory_bytes);
+    metric_set(s, METRIC_CORES, node.cores, NULL);
+    metric_set(s, METRIC_MEMORY_LIMIT_BYTES, (double)node.memory_bytes, NULL);
     for (unsigned i = MEMORY_NONE + 1; i < MEMORY_SHARES; i++)
-        (void)buf_printf(b, "pantera_memory_reserved_bytes{share=\"%s\"} %llu\n", shares[i].name,
-                         (unsigned long long)reserved[i]);
+        metric_set(s, METRIC_MEMORY_RESERVED_BYTES, (double)reserved[i], LABELS(shares[i].name));
 }

@@ -5,6 +5,8 @@
 #include <pthread.h>
 #include <string.h>
 
+#include "pantera/base/err.h"
+
 enum { SHARD_BITS = 4, SHARDS = 1 << SHARD_BITS };
 
 static pthread_once_t once = PTHREAD_ONCE_INIT;

@@ -4,8 +4,10 @@
 #include "pantera/base/stall.h"
 
 #include <pthread.h>
+#include <stdio.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/metrics.h"
 
 enum { TICK_MS = 100, WINDOW_MS = 60000 };
 
@@ -62,18 +64,18 @@ void stall_watch_stop(struct stall_watch *watch)
     pthread_mutex_unlock(&lock);
 }
 
-void stall_metrics(struct buf *b)
+void stall_metrics(struct scrape *s)
 {
-    (void)buf_puts(b, "# HELP pantera_loop_stall_seconds The longest stall in the last one to two minutes.\n"
-                      "# TYPE pantera_loop_stall_seconds gauge\n");
     pthread_mutex_lock(&lock);
     for (const struct stall_watch *watch = watches; watch; watch = watch->next) {
         uint64_t ms = late_ms(watch, clock_mono_ms()); /* a stall that still lasts */
         ms = larger(ms, larger(watch->longest_ms, watch->longest_before_ms));
-        (void)buf_printf(b, "pantera_loop_stall_seconds{loop=\"%s", watch->loop->name);
+        char name[64];
         if (watch->loop->index >= 0)
-            (void)buf_printf(b, "-%d", watch->loop->index);
-        (void)buf_printf(b, "\"} %.3f\n", (double)ms / 1000);
+            (void)snprintf(name, sizeof name, "%s-%d", watch->loop->name, watch->loop->index);
+        else
+            (void)snprintf(name, sizeof name, "%s", watch->loop->name);
+        metric_set(s, METRIC_LOOP_STALL_SECONDS, (double)ms / 1000, LABELS(name));
     }
     pthread_mutex_unlock(&lock);
 }

@@ -11,6 +11,7 @@
 
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
+#include "pantera/base/metrics.h"
 #include "pantera/base/resources.h"
 
 #define LARGE_FROM MIB(4)
@@ -296,17 +297,12 @@ void work_queue_close(enum work_queue queue)
     pthread_mutex_unlock(&q->lock);
 }
 
-void work_metrics(struct buf *b)
+void work_metrics(struct scrape *s)
 {
-    (void)buf_puts(
-        b, "# HELP pantera_work_jobs Blocking jobs that are running, or waiting for a thread or memory.\n"
-           "# TYPE pantera_work_jobs gauge\n");
     for (enum work_queue i = 0; i < WORK_QUEUES; i++) {
         struct queue *q = queue_lock(i);
-        (void)buf_printf(b,
-                         "pantera_work_jobs{queue=\"%s\",state=\"running\"} %u\n"
-                         "pantera_work_jobs{queue=\"%s\",state=\"waiting\"} %u\n",
-                         rules[i].name, q->running, rules[i].name, q->waiting);
+        metric_set(s, METRIC_WORK_JOBS, q->running, LABELS(rules[i].name, "running"));
+        metric_set(s, METRIC_WORK_JOBS, q->waiting, LABELS(rules[i].name, "waiting"));
         pthread_mutex_unlock(&q->lock);
     }
 }

@@ -1,10 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/registry/figures.c: metrics of this process. Any thread may count. */
+/* Counts what happens in each repository, for the metrics and the dashboard. Any thread may count.
+ *
+ * The counters are in a fixed table. A place in it belongs to one repository under one name, so a series
+ * starts at zero when its name passes to another repository. A place is current while its repository has
+ * that name. A scrape shows only the current places, and usage_take frees the others.
+ *
+ * Counting takes no lock. A thread holds a place while it uses it, and a held place is never freed. */
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/metrics.h"
+#include "pantera/meta/repositories/repository.h"
 #include "pantera/registry/usage.h"
 #include "src/registry/index/compose.h"
 
@@ -12,62 +21,139 @@ enum { REPOS = 1024 }; /* more are counted together, without a name */
 
 static struct place {
     _Atomic int64_t repo_id; /* 0: free; set last */
-    char name[256];
+    atomic_uint holders;
+    char name[LIMIT_NAME + 1];
     _Atomic uint64_t counts[FIGURES];
     _Atomic int64_t good_ms, bad_ms; /* upstream's last answer and failure since usage_take; 0: none */
     uint64_t taken[FIGURES];         /* `counts` at the last usage_take */
 } places[REPOS + 1] = { [REPOS] = { .name = "" } };
-static uv_once_t once = UV_ONCE_INIT;
-static uv_mutex_t lock;
+static atomic_uint free_count = REPOS;
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* for claiming and freeing places */
 
-static void init(void)
+/* --- places --- */
+
+/* Holds the place, and returns its repository's id, or 0 if it is free. */
+static int64_t place_hold(struct place *p)
 {
-    check(uv_mutex_init(&lock) == 0);
+    p->holders++;
+    return p->repo_id;
 }
 
+static void place_release(struct place *p)
+{
+    p->holders--;
+}
+
+/* Returns the place at this step of the search for a repository. */
+static struct place *place_at(const struct repo *repo, unsigned step)
+{
+    return &places[((uint64_t)repo->id + step) % REPOS];
+}
+
+/* Returns the repository's place, held, or NULL. The search goes on after a free place, because that one
+ * may have been freed later. */
+static struct place *place_find(const struct repo *repo)
+{
+    for (unsigned step = 0; step < REPOS; step++) {
+        struct place *p = place_at(repo, step);
+        if (p->repo_id != repo->id)
+            continue;
+        if (place_hold(p) == repo->id && strcmp(p->name, repo->name) == 0)
+            return p;
+        place_release(p);
+    }
+    return NULL;
+}
+
+/* Returns the repository's place, held, or NULL if the table is full. */
+static struct place *place_claim(const struct repo *repo)
+{
+    pthread_mutex_lock(&lock);
+    struct place *claimed = place_find(repo); /* Another thread may have been faster. */
+    for (unsigned step = 0; !claimed && step < REPOS; step++) {
+        struct place *p = place_at(repo, step);
+        if (p->repo_id)
+            continue;
+        place_hold(p);
+        snprintf(p->name, sizeof p->name, "%s", repo->name);
+        p->repo_id = repo->id;
+        free_count--;
+        claimed = p;
+    }
+    pthread_mutex_unlock(&lock);
+    return claimed;
+}
+
+/* Returns the place in which the repository is counted. The caller must release it. */
 static struct place *place_of(const struct repo *repo)
 {
-    unsigned at = (unsigned)((uint64_t)repo->id % REPOS);
+    struct place *p = place_find(repo);
 
-    uv_once(&once, init);
-    for (unsigned i = 0; i < REPOS; i++, at = (at + 1) % REPOS) {
-        int64_t id = places[at].repo_id;
-        if (id == repo->id)
-            return &places[at];
-        if (id)
-            continue;
-        uv_mutex_lock(&lock);
-        bool taken = !places[at].repo_id;
-        if (taken) {
-            snprintf(places[at].name, sizeof places[at].name, "%s", repo->name);
-            places[at].repo_id = repo->id;
-        }
-        uv_mutex_unlock(&lock);
-        if (taken || places[at].repo_id == repo->id)
-            return &places[at];
+    if (!p && free_count > 0)
+        p = place_claim(repo);
+    if (!p) {
+        p = &places[REPOS];
+        place_hold(p);
     }
-    return &places[REPOS];
+    return p;
+}
+
+/* Marks the place as free, unless it is held. The caller has the lock. The id is cleared before the holders
+ * are read, and place_hold does the reverse, so at least one of them notices the other. */
+static bool place_vacate(struct place *p)
+{
+    int64_t repo_id = atomic_exchange(&p->repo_id, 0);
+
+    if (p->holders > 0) {
+        p->repo_id = repo_id;
+        return false;
+    }
+    free_count++;
+    return true;
+}
+
+static bool place_is_current(const struct place *p, int64_t repo_id, struct meta_reader *r)
+{
+    ARENA_ROOM(room, 512);
+    struct arena a;
+
+    arena_init_in(&a, room, sizeof room);
+    const char *name = repository_name_of(r, &a, repo_id);
+    bool is_current = name && strcmp(name, p->name) == 0;
+    arena_release(&a);
+    return is_current;
+}
+
+/* --- counting --- */
+
+static void place_add(struct place *p, unsigned figure, uint64_t by)
+{
+    atomic_fetch_add_explicit(&p->counts[figure], by, memory_order_relaxed);
 }
 
 void figure_add(const struct repo *repo, unsigned figure, uint64_t by)
 {
     check(figure < FIGURES);
-    if (repo)
-        atomic_fetch_add_explicit(&place_of(repo)->counts[figure], by, memory_order_relaxed);
+    if (!repo)
+        return;
+    struct place *p = place_of(repo);
+    place_add(p, figure, by);
+    place_release(p);
 }
 
 struct visit {
     struct http_request *req;
-    struct place *place;
+    struct place *place; /* held until the request ends */
 };
 
 static void visit_ends(void *arg)
 {
     const struct visit *v = arg;
-    const uint64_t by[] = { 1, v->req->bytes_in, v->req->bytes_out };
 
-    for (unsigned i = 0; i < sizeof by / sizeof *by; i++)
-        atomic_fetch_add_explicit(&v->place->counts[FIGURE_REQUESTS + i], by[i], memory_order_relaxed);
+    place_add(v->place, FIGURE_REQUESTS, 1);
+    place_add(v->place, FIGURE_RECEIVED, v->req->bytes_in);
+    place_add(v->place, FIGURE_SENT, v->req->bytes_out);
+    place_release(v->place);
 }
 
 void registry_count(struct http_request *req, const struct repo *repo)
@@ -86,9 +172,10 @@ static void hit_ends(void *arg)
 {
     const struct visit *v = arg;
 
-    if (v->place)
-        atomic_fetch_add_explicit(&v->place->counts[FIGURE_SAVED_BYTES], v->req->bytes_out,
-                                  memory_order_relaxed);
+    if (!v->place)
+        return;
+    place_add(v->place, FIGURE_SAVED_BYTES, v->req->bytes_out);
+    place_release(v->place);
 }
 
 struct visit *saving_begin(struct http_request *req, const struct repo *repo)
@@ -102,105 +189,70 @@ struct visit *saving_begin(struct http_request *req, const struct repo *repo)
 
 void saving_cancel(struct visit *v)
 {
-    if (v)
-        v->place = NULL;
-}
-
-/* Writes a label's value. A repository's name may have quotes. */
-static void put_name(struct buf *b, const char *name)
-{
-    for (; *name; name++) {
-        if (*name == '"')
-            (void)buf_add(b, "\\", 1);
-        (void)buf_add(b, name, 1);
-    }
-}
-
-static void put_one(struct buf *b, const char *metric, const struct place *p, const char *result, uint64_t n)
-{
-    if (!n)
+    if (!v || !v->place)
         return;
-    (void)buf_printf(b, "%s{repo=\"", metric);
-    put_name(b, p->name);
-    if (result)
-        (void)buf_printf(b, "\",result=\"%s", result);
-    (void)buf_printf(b, "\"} %llu\n", (unsigned long long)n);
+    place_release(v->place);
+    v->place = NULL;
 }
 
-static void put_places(struct buf *b)
-{
-    static const char *const cache[] = { "hit", "miss", "stale", "negative", "expired" };
-    static const struct {
-        enum figure figure;
-        const char *metric, *help;
-    } sums[] = {
-        { FIGURE_BYTES, "pantera_proxy_upstream_bytes_total",
-          "Bytes received from upstreams in response bodies." },
-        { FIGURE_SAVED_BYTES, "pantera_proxy_saved_bytes_total", "Bytes served from cached files." },
-        { FIGURE_EVICTED, "pantera_proxy_evictions_total", "Files that were evicted from a full cache." },
-        { FIGURE_EVICTED_BYTES, "pantera_proxy_evicted_bytes_total", "Bytes of evicted files." },
-        { FIGURE_KEPT, "pantera_proxy_vanished_total",
-          "Evictions skipped because the file no longer exists upstream." },
-        { FIGURE_STALE_ANSWERS, "pantera_proxy_stale_answers_total",
-          "Responses served from an expired cache entry that could not be revalidated upstream." },
-        { FIGURE_INVALID, "pantera_proxy_invalid_responses_total",
-          "Upstream responses rejected as invalid for the format." },
-        { FIGURE_REQUESTS, "pantera_repository_requests_total", "Requests by repository." },
-        { FIGURE_RECEIVED, "pantera_repository_received_bytes_total", "Bytes of request bodies." },
-        { FIGURE_SENT, "pantera_repository_sent_bytes_total", "Bytes of responses." },
-    };
+/* --- a scrape --- */
 
-    (void)buf_puts(b, "# HELP pantera_proxy_upstream_requests_total Requests to upstream by outcome.\n"
-                      "# TYPE pantera_proxy_upstream_requests_total counter\n");
-    for (unsigned i = 0; i <= REPOS; i++)
-        for (unsigned o = 0; o <= UPSTREAM_BLOCKED; o++)
-            put_one(b, "pantera_proxy_upstream_requests_total", &places[i],
-                    upstream_outcome_name((enum upstream_outcome)o), places[i].counts[FIGURE_OUTCOMES + o]);
-    (void)buf_puts(b, "# HELP pantera_proxy_cache_total Proxy requests by cache result.\n"
-                      "# TYPE pantera_proxy_cache_total counter\n");
-    for (unsigned i = 0; i <= REPOS; i++)
-        for (unsigned c = 0; c < sizeof cache / sizeof *cache; c++)
-            put_one(b, "pantera_proxy_cache_total", &places[i], cache[c], places[i].counts[FIGURE_HIT + c]);
-    for (unsigned f = 0; f < sizeof sums / sizeof *sums; f++) {
-        (void)buf_printf(b, "# HELP %s %s\n# TYPE %s counter\n", sums[f].metric, sums[f].help,
-                         sums[f].metric);
-        for (unsigned i = 0; i <= REPOS; i++)
-            put_one(b, sums[f].metric, &places[i], NULL, places[i].counts[sums[f].figure]);
+static const struct {
+    enum figure figure;
+    enum metric metric;
+    const char *result; /* NULL: the metric has no such label */
+} series[] = {
+    { FIGURE_HIT, METRIC_PROXY_CACHE_TOTAL, "hit" },
+    { FIGURE_MISS, METRIC_PROXY_CACHE_TOTAL, "miss" },
+    { FIGURE_STALE, METRIC_PROXY_CACHE_TOTAL, "stale" },
+    { FIGURE_NEGATIVE, METRIC_PROXY_CACHE_TOTAL, "negative" },
+    { FIGURE_EXPIRED, METRIC_PROXY_CACHE_TOTAL, "expired" },
+    { FIGURE_BYTES, METRIC_PROXY_UPSTREAM_BYTES_TOTAL },
+    { FIGURE_SAVED_BYTES, METRIC_PROXY_SAVED_BYTES_TOTAL },
+    { FIGURE_EVICTED, METRIC_PROXY_EVICTIONS_TOTAL },
+    { FIGURE_EVICTED_BYTES, METRIC_PROXY_EVICTED_BYTES_TOTAL },
+    { FIGURE_KEPT, METRIC_PROXY_VANISHED_TOTAL },
+    { FIGURE_STALE_ANSWERS, METRIC_PROXY_STALE_ANSWERS_TOTAL },
+    { FIGURE_INVALID, METRIC_PROXY_INVALID_RESPONSES_TOTAL },
+    { FIGURE_REQUESTS, METRIC_REPOSITORY_REQUESTS_TOTAL },
+    { FIGURE_RECEIVED, METRIC_REPOSITORY_RECEIVED_BYTES_TOTAL },
+    { FIGURE_SENT, METRIC_REPOSITORY_SENT_BYTES_TOTAL },
+};
+
+static void place_metrics(struct scrape *s, const struct place *p)
+{
+    for (unsigned i = 0; i < sizeof series / sizeof *series; i++) {
+        uint64_t n = p->counts[series[i].figure];
+        if (n)
+            metric_add(s, series[i].metric, n, LABELS(p->name, series[i].result));
+    }
+    for (enum upstream_outcome outcome = 0; outcome <= UPSTREAM_BLOCKED; outcome++) {
+        uint64_t n = p->counts[FIGURE_OUTCOMES + outcome];
+        if (n)
+            metric_add(s, METRIC_PROXY_UPSTREAM_REQUESTS_TOTAL, n,
+                       LABELS(p->name, upstream_outcome_name(outcome)));
     }
 }
 
-void registry_metrics(struct buf *b, bool names)
+void registry_metrics(struct scrape *s, struct meta_reader *r)
 {
-
-    if (names)
-        put_places(b);
-    (void)buf_printf(b,
-                     "# HELP pantera_proxy_flights Fetches in progress.\n"
-                     "# TYPE pantera_proxy_flights gauge\npantera_proxy_flights %u\n",
-                     flights_count());
-    (void)buf_printf(b,
-                     "# HELP pantera_store_missing_objects_total Requests for an object that is missing from "
-                     "its storage.\n"
-                     "# TYPE pantera_store_missing_objects_total counter\n"
-                     "pantera_store_missing_objects_total %llu\n",
-                     (unsigned long long)objects_lost());
     struct composed_figures documents = composed_figures();
-    (void)buf_printf(b,
-                     "# HELP pantera_documents_made_total Indexes that were read and composed.\n"
-                     "# TYPE pantera_documents_made_total counter\n"
-                     "pantera_documents_made_total %llu\n"
-                     "# HELP pantera_documents_kept_bytes Bytes of indexes cached in memory.\n"
-                     "# TYPE pantera_documents_kept_bytes gauge\n"
-                     "pantera_documents_kept_bytes %zu\n"
-                     "# HELP pantera_documents_file_bytes Bytes of indexes cached on disk.\n"
-                     "# TYPE pantera_documents_file_bytes gauge\n"
-                     "pantera_documents_file_bytes %zu\n",
-                     (unsigned long long)documents.made, documents.bytes, documents.file_bytes);
-    (void)buf_printf(b,
-                     "# HELP pantera_documents_compressed_total Indexes that were compressed.\n"
-                     "# TYPE pantera_documents_compressed_total counter\n"
-                     "pantera_documents_compressed_total %llu\n",
-                     (unsigned long long)documents.compressed);
+
+    metric_set(s, METRIC_PROXY_FLIGHTS, flights_count(), NULL);
+    metric_set(s, METRIC_STORE_MISSING_OBJECTS_TOTAL, objects_lost(), NULL);
+    metric_set(s, METRIC_DOCUMENTS_MADE_TOTAL, documents.made, NULL);
+    metric_set(s, METRIC_DOCUMENTS_KEPT_BYTES, documents.bytes, NULL);
+    metric_set(s, METRIC_DOCUMENTS_FILE_BYTES, documents.file_bytes, NULL);
+    metric_set(s, METRIC_DOCUMENTS_COMPRESSED_TOTAL, documents.compressed, NULL);
+    if (!scrape_shows_names(s)) /* The other metrics are restricted. */
+        return;
+    for (struct place *p = places; p < places + REPOS; p++) {
+        int64_t repo_id = place_hold(p);
+        if (repo_id && place_is_current(p, repo_id, r))
+            place_metrics(s, p);
+        place_release(p);
+    }
+    place_metrics(s, &places[REPOS]);
 }
 
 /* --- for the replicated figures --- */
@@ -213,8 +265,11 @@ void usage_blocked(const struct http_request *req, const struct repo *repo)
 
 void usage_upstream_note(const struct repo *repo, bool works)
 {
-    if (repo)
-        atomic_store(works ? &place_of(repo)->good_ms : &place_of(repo)->bad_ms, clock_wall_ms());
+    if (!repo)
+        return;
+    struct place *p = place_of(repo);
+    atomic_store(works ? &p->good_ms : &p->bad_ms, clock_wall_ms());
+    place_release(p);
 }
 
 static json_int_t take(struct place *p, enum figure figure)
@@ -225,23 +280,47 @@ static json_int_t take(struct place *p, enum figure figure)
     return (json_int_t)(p->taken[figure] - before);
 }
 
-json_t *usage_take(void)
+static void place_take(struct place *p, int64_t repo_id, json_t *list)
+{
+    json_int_t requests = take(p, FIGURE_REQUESTS), sent = take(p, FIGURE_SENT);
+    json_int_t hits = take(p, FIGURE_HIT) + take(p, FIGURE_NEGATIVE) + take(p, FIGURE_EXPIRED);
+    json_int_t misses = take(p, FIGURE_MISS);
+    json_int_t blocked = take(p, FIGURE_BLOCKED);
+    json_int_t good_ms = atomic_exchange(&p->good_ms, 0), bad_ms = atomic_exchange(&p->bad_ms, 0);
+
+    if (requests || sent || hits || misses || blocked || good_ms || bad_ms)
+        json_array_append_new(list,
+                              json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "id", (json_int_t)repo_id,
+                                        "requests", requests, "bytes_out", sent, "hits", hits, "misses",
+                                        misses, "blocked", blocked, "good_ms", good_ms, "bad_ms", bad_ms));
+}
+
+/* Takes the counts of a place that is no longer current, and frees it unless a request still holds it. */
+static void place_retire(struct place *p, int64_t repo_id, json_t *list)
+{
+    pthread_mutex_lock(&lock);
+    bool is_free = place_vacate(p);
+    place_take(p, repo_id, list);
+    for (unsigned figure = 0; is_free && figure < FIGURES; figure++) {
+        p->counts[figure] = 0;
+        p->taken[figure] = 0;
+    }
+    pthread_mutex_unlock(&lock);
+}
+
+/* Only this function frees places, so it need not hold them. */
+json_t *usage_take(struct meta_reader *r)
 {
     json_t *list = json_array();
 
     for (struct place *p = places; p < places + REPOS; p++) {
-        if (!p->repo_id)
+        int64_t repo_id = p->repo_id;
+        if (!repo_id)
             continue;
-        json_int_t requests = take(p, FIGURE_REQUESTS), sent = take(p, FIGURE_SENT);
-        json_int_t hits = take(p, FIGURE_HIT) + take(p, FIGURE_NEGATIVE) + take(p, FIGURE_EXPIRED);
-        json_int_t misses = take(p, FIGURE_MISS);
-        json_int_t blocked = take(p, FIGURE_BLOCKED);
-        json_int_t good_ms = atomic_exchange(&p->good_ms, 0), bad_ms = atomic_exchange(&p->bad_ms, 0);
-        if (requests || sent || hits || misses || blocked || good_ms || bad_ms)
-            json_array_append_new(list, json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "id",
-                                                  (json_int_t)p->repo_id, "requests", requests, "bytes_out",
-                                                  sent, "hits", hits, "misses", misses, "blocked", blocked,
-                                                  "good_ms", good_ms, "bad_ms", bad_ms));
+        if (place_is_current(p, repo_id, r))
+            place_take(p, repo_id, list);
+        else
+            place_retire(p, repo_id, list);
     }
     return list;
 }

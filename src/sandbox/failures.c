@@ -9,9 +9,10 @@
 #include "pantera/base/cache.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
+#include "pantera/base/metrics.h"
 #include "src/sandbox/internal.h"
 
-enum { MEMORIES = 256, REMEMBER_MS = 60000, COUNTERS = 128, NAME_BYTES = 128 };
+enum { MEMORIES = 256, REMEMBER_MS = 60000, COUNTERS = 128 };
 
 static const struct {
     const char *label, *text;
@@ -32,12 +33,12 @@ static struct memory {
     uint64_t until_ms;
     enum failure failure;
 } memories[MEMORIES];
-static uint64_t totals[FAILURES];
-static struct counter { /* the first repositories that have failures */
-    char repo[NAME_BYTES];
+static uint64_t totals[FAILURES], without_repo[FAILURES];
+static struct counter { /* of the repositories with the most recent failures */
+    char repo[LIMIT_NAME + 1];
+    uint64_t last_failure_ms; /* 0: unused */
     uint64_t counts[FAILURES];
 } counters[COUNTERS];
-static unsigned counter_count;
 
 static struct memory *memory_of(const struct sandbox_job *job, const struct sandbox_order *o,
                                 unsigned char ret_key[32])
@@ -55,19 +56,34 @@ static struct memory *memory_of(const struct sandbox_job *job, const struct sand
     return &memories[ret_key[0] % cache_limit(MEMORIES)];
 }
 
+/* Returns the repository's counter. A new one replaces the counter whose last failure is oldest, so that
+ * deleted repositories do not fill the table. */
+static struct counter *counter_of(const char *repo)
+{
+    struct counter *oldest = counters;
+
+    for (struct counter *c = counters; c < counters + COUNTERS; c++) {
+        if (strcmp(c->repo, repo) == 0)
+            return c;
+        if (c->last_failure_ms < oldest->last_failure_ms)
+            oldest = c;
+    }
+    memset(oldest, 0, sizeof *oldest);
+    snprintf(oldest->repo, sizeof oldest->repo, "%s", repo);
+    return oldest;
+}
+
 /* The caller holds the lock. */
 static void count(const char *repo, enum failure failure)
 {
-    unsigned at = 0;
-
     totals[failure]++;
-    while (at < counter_count && strncmp(counters[at].repo, repo, NAME_BYTES - 1) != 0)
-        at++;
-    if (at == COUNTERS)
+    if (!*repo) {
+        without_repo[failure]++;
         return;
-    if (at == counter_count)
-        snprintf(counters[counter_count++].repo, NAME_BYTES, "%s", repo);
-    counters[at].counts[failure]++;
+    }
+    struct counter *counter = counter_of(repo);
+    counter->last_failure_ms = clock_mono_ms();
+    counter->counts[failure]++;
 }
 
 static enum err refuse(const struct sandbox_order *o, enum failure failure, struct why *why)
@@ -117,22 +133,18 @@ enum err failure_recall(const struct sandbox_job *job, const struct sandbox_orde
     return repeated ? refuse(o, known.failure, why) : OK;
 }
 
-void failures_metrics(struct buf *b, bool names)
+void failures_metrics(struct scrape *s)
 {
-    (void)buf_puts(b, "# HELP pantera_sandbox_failures_total Jobs rejected because a helper process failed.\n"
-                      "# TYPE pantera_sandbox_failures_total counter\n");
+    bool shows_names = scrape_shows_names(s);
+
     pthread_mutex_lock(&lock);
     for (unsigned f = 0; f < FAILURES; f++) {
-        uint64_t unnamed = totals[f];
-        for (unsigned i = 0; names && i < counter_count; i++) {
-            if (!counters[i].counts[f] || !*counters[i].repo)
-                continue;
-            unnamed -= counters[i].counts[f];
-            (void)buf_printf(b, "pantera_sandbox_failures_total{reason=\"%s\",repo=\"%s\"} %llu\n",
-                             failures[f].label, counters[i].repo, (unsigned long long)counters[i].counts[f]);
-        }
-        (void)buf_printf(b, "pantera_sandbox_failures_total{reason=\"%s\"} %llu\n", failures[f].label,
-                         (unsigned long long)unnamed);
+        const char *reason = failures[f].label;
+        uint64_t unnamed = shows_names ? without_repo[f] : totals[f];
+        for (const struct counter *c = counters; shows_names && c < counters + COUNTERS; c++)
+            if (c->counts[f])
+                metric_add(s, METRIC_SANDBOX_FAILURES_TOTAL, (double)c->counts[f], LABELS(reason, c->repo));
+        metric_add(s, METRIC_SANDBOX_FAILURES_TOTAL, (double)unnamed, LABELS(reason, NULL));
     }
     pthread_mutex_unlock(&lock);
 }

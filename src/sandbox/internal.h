@@ -8,6 +8,8 @@
 #include "pantera/base/limits.h"
 #include "pantera/sandbox.h"
 
+struct scrape;
+
 /* --- parcel_socket.c --- */
 
 enum { PARCEL_BUFFER = 32 << 10, PARCEL_DESCRIPTORS = 4 };
@@ -82,8 +84,7 @@ void helper_return(struct helper *h);
 /* Kills the helper unless it has ended, and frees it. Returns its status as waitpid does, or -1. */
 int helper_end(struct helper *h);
 void helper_notes_log(struct helper *h);
-void metric_write(struct buf *b, const char *name, const char *type, const char *help, uint64_t value);
-void pool_metrics(struct buf *b);
+void pool_metrics(struct scrape *s);
 
 /* --- failures.c --- */
 
@@ -101,7 +102,7 @@ enum err failure_report(const struct sandbox_job *job, const struct sandbox_orde
                         struct why *why);
 /* The same error again if this input has failed recently; otherwise OK. */
 enum err failure_recall(const struct sandbox_job *job, const struct sandbox_order *o, struct why *why);
-void failures_metrics(struct buf *b, bool names);
+void failures_metrics(struct scrape *s);
 
 /* --- faults.c --- */
 

@@ -17,6 +17,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/fault.h"
 #include "pantera/base/log.h"
+#include "pantera/base/metrics.h"
 #include "pantera/base/portable.h"
 #include "pantera/base/resources.h"
 #include "src/sandbox/internal.h"
@@ -296,17 +297,9 @@ void sandbox_tidy(bool all)
     pthread_mutex_unlock(&starter_lock);
 }
 
-void metric_write(struct buf *b, const char *name, const char *type, const char *help, uint64_t value)
+void pool_metrics(struct scrape *s)
 {
-    (void)buf_printf(b, "# HELP %s %s\n# TYPE %s %s\n%s %llu\n", name, help, name, type, name,
-                     (unsigned long long)value);
-}
-
-void pool_metrics(struct buf *b)
-{
-    metric_write(b, "pantera_sandbox_helpers", "gauge", "Helper processes, busy or idle.", helper_count);
-    metric_write(b, "pantera_sandbox_started_total", "counter", "Helper processes that were started.",
-                 started_count);
-    metric_write(b, "pantera_sandbox_peak_bytes", "gauge",
-                 "Peak memory use of any helper process that has exited.", peak_bytes);
+    metric_set(s, METRIC_SANDBOX_HELPERS, (double)helper_count, NULL);
+    metric_set(s, METRIC_SANDBOX_STARTED_TOTAL, (double)started_count, NULL);
+    metric_set(s, METRIC_SANDBOX_PEAK_BYTES, (double)peak_bytes, NULL);
 }

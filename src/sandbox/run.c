@@ -8,6 +8,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
+#include "pantera/base/metrics.h"
 #include "src/sandbox/internal.h"
 
 /* A job with more input gets a helper of its own, whose end returns all its memory to the system. */
@@ -129,10 +130,10 @@ enum err sandbox_run(const struct sandbox_job *job, void *call, const struct san
     return e;
 }
 
-void sandbox_metrics(struct buf *b, bool names)
+void sandbox_metrics(struct scrape *s)
 {
-    metric_write(b, "pantera_sandbox_filtered", "gauge", "1 if seccomp confines the helpers.", filtered);
-    metric_write(b, "pantera_sandbox_jobs_total", "counter", "Jobs sent to helper processes.", job_count);
-    pool_metrics(b);
-    failures_metrics(b, names);
+    metric_set(s, METRIC_SANDBOX_FILTERED, filtered, NULL);
+    metric_set(s, METRIC_SANDBOX_JOBS_TOTAL, (double)job_count, NULL);
+    pool_metrics(s);
+    failures_metrics(s);
 }

@@ -12,9 +12,10 @@
 #include "pantera/base/histogram.h"
 #include "pantera/base/ids.h"
 #include "pantera/base/log.h"
+#include "pantera/base/metrics.h"
 #include "pantera/base/text.h"
 
-enum { BUCKETS = 256, STANDINGS = 512, LABEL_MOST = 300, LABEL_ROOM = 2 * LABEL_MOST + 16 };
+enum { BUCKETS = 256, STANDINGS = 512, LABEL_MOST = 300 };
 
 struct standing {
     struct standing *next;
@@ -160,93 +161,34 @@ static const char *result_name(unsigned result)
                                         : upstream_outcome_name((enum upstream_outcome)result);
 }
 
-static const char *remote_label(const struct standing *s, char ret[LABEL_ROOM])
+/* Long URLs are cut. If several remotes then have the same label, their counts are added up. */
+static void standing_metrics(struct scrape *scrape, const struct standing *s)
 {
-    char *at = stpcpy(ret, "remote=\"");
-    for (const char *c = s->name; *c && c < s->name + LABEL_MOST; c++) {
-        if (*c == '"' || *c == '\\')
-            *at++ = '\\';
-        *at++ = *c;
-    }
-    memcpy(at, "\"", 2);
-    return ret;
-}
+    char remote[LABEL_MOST + 1];
 
-static void line(struct buf *b, const char *name, const struct standing *s, const char *more)
-{
-    char label[LABEL_ROOM];
-    buf_printf(b, "%s{%s%s} ", name, remote_label(s, label), more);
-}
-
-static void render_results(struct buf *b, const struct standing *s)
-{
-    char more[48];
+    snprintf(remote, sizeof remote, "%s", s->name);
     for (unsigned r = 0; r < RESULTS; r++)
-        if (s->results[r]) {
-            snprintf(more, sizeof more, ",result=\"%s\"", result_name(r));
-            line(b, "pantera_upstream_requests_total", s, more);
-            buf_printf(b, "%llu\n", (unsigned long long)s->results[r]);
-        }
+        if (s->results[r])
+            metric_add(scrape, METRIC_UPSTREAM_REQUESTS_TOTAL, (double)s->results[r],
+                       LABELS(remote, result_name(r)));
+    metric_add(scrape, METRIC_UPSTREAM_HTTP_REQUESTS_TOTAL, (double)s->sent, LABELS(remote));
+    metric_add_histogram(scrape, METRIC_UPSTREAM_REQUEST_DURATION_SECONDS, &s->took, LABELS(remote));
+    metric_add_histogram(scrape, METRIC_UPSTREAM_LATENCY_SECONDS, &s->took, LABELS(remote));
+    metric_set(scrape, METRIC_UPSTREAM_BREAKER_STATE, s->breaker.state, LABELS(remote));
 }
-
-static void render_sent(struct buf *b, const struct standing *s)
-{
-    line(b, "pantera_upstream_http_requests_total", s, "");
-    buf_printf(b, "%llu\n", (unsigned long long)s->sent);
-}
-
-static void render_duration(struct buf *b, const struct standing *s)
-{
-    uint64_t finished = 0;
-    for (unsigned i = 0; i <= HISTOGRAM_BOUNDS; i++)
-        finished += s->took.took[i];
-    line(b, "pantera_upstream_request_duration_seconds_sum", s, "");
-    buf_printf(b, "%.6f\n", (double)s->took.took_us / 1e6);
-    line(b, "pantera_upstream_request_duration_seconds_count", s, "");
-    buf_printf(b, "%llu\n", (unsigned long long)finished);
-}
-
-static void render_latency(struct buf *b, const struct standing *s)
-{
-    char label[LABEL_ROOM];
-    histogram_put(b, "pantera_upstream_latency_seconds", remote_label(s, label), &s->took);
-}
-
-static void render_breaker(struct buf *b, const struct standing *s)
-{
-    line(b, "pantera_upstream_breaker_state", s, "");
-    buf_printf(b, "%d\n", (int)s->breaker.state);
-}
-
-static const struct {
-    const char *name, *type, *help;
-    void (*render)(struct buf *b, const struct standing *s);
-} families[] = {
-    { "pantera_upstream_requests_total", "counter", "Requests to remotes, by result.", render_results },
-    { "pantera_upstream_http_requests_total", "counter",
-      "HTTP requests sent to remotes, including redirects, token requests and retries.", render_sent },
-    { "pantera_upstream_request_duration_seconds", "summary",
-      "Time from the first byte sent to the last byte received.", render_duration },
-    { "pantera_upstream_latency_seconds", "histogram",
-      "Time from the first byte sent to the last byte received.", render_latency },
-    { "pantera_upstream_breaker_state", "gauge",
-      "Circuit breaker state. 0: closed, 1: half-open, 2: open (requests are paused).", render_breaker },
-};
 
 uint64_t upstream_failures(void)
 {
     return failures;
 }
 
-void upstream_metrics(struct buf *b)
+void upstream_metrics(struct scrape *scrape)
 {
+    if (!scrape_shows_names(scrape)) /* All of these metrics are restricted. */
+        return;
     pthread_mutex_lock(&lock);
-    for (size_t f = 0; count && f < sizeof families / sizeof *families; f++) {
-        buf_printf(b, "# HELP %s %s\n# TYPE %s %s\n", families[f].name, families[f].help, families[f].name,
-                   families[f].type);
-        for (unsigned i = 0; i < BUCKETS; i++)
-            for (const struct standing *s = buckets[i]; s; s = s->next)
-                families[f].render(b, s);
-    }
+    for (unsigned i = 0; i < BUCKETS; i++)
+        for (const struct standing *s = buckets[i]; s; s = s->next)
+            standing_metrics(scrape, s);
     pthread_mutex_unlock(&lock);
 }

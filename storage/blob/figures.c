@@ -3,7 +3,6 @@
 #include "figures.h"
 
 #include <stdatomic.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <uv.h>
@@ -11,6 +10,7 @@
 #include "cache.h"
 #include "pantera/base/arena.h"
 #include "pantera/base/histogram.h"
+#include "pantera/base/metrics.h"
 #include "pantera/blob.h"
 
 static const char *const ops[BLOB_OPS] = { "read", "write", "delete" };
@@ -71,40 +71,21 @@ void blob_attempt_failed(struct blob_figures *f, enum blob_op op, enum err e)
 
 /* --- a scrape --- */
 
-/* Names are label values without escaping: they may contain '/', but never quotes. */
-static void put_latency(struct buf *b, const struct blob_figures *f, unsigned op)
+static void operation_metrics(struct scrape *s, const struct blob_figures *f, enum blob_op op)
 {
-    char labels[600];
-
-    snprintf(labels, sizeof labels, "store=\"%s\",operation=\"%s\"", f->name, ops[op]);
-    histogram_put(b, "pantera_store_request_duration_seconds", labels, &f->took[op]);
+    metric_add_histogram(s, METRIC_STORE_REQUEST_DURATION_SECONDS, &f->took[op], LABELS(f->name, ops[op]));
+    for (unsigned r = 0; r < REASONS; r++)
+        metric_set(s, METRIC_STORE_ERRORS_TOTAL, (double)f->errors[op][r],
+                   LABELS(f->name, ops[op], reasons[r].name));
 }
 
-static bool shown(const struct blob_figures *f, bool names)
+void blob_metrics(struct scrape *scrape)
 {
-    return *f->name && (names || !strchr(f->name, '/'));
-}
-
-void blob_metrics(struct buf *b, bool names)
-{
-    (void)buf_printf(
-        b,
-        "# HELP pantera_store_damaged_copies_total Damaged files that this node dropped from its cache.\n"
-        "# TYPE pantera_store_damaged_copies_total counter\n"
-        "pantera_store_damaged_copies_total %llu\n",
-        (unsigned long long)blob_cache_damaged());
-    (void)buf_puts(b, "# HELP pantera_store_request_duration_seconds Response time of blob stores.\n"
-                      "# TYPE pantera_store_request_duration_seconds histogram\n");
-    for (const struct blob_figures *f = all; f; f = f->next)
-        for (unsigned op = 0; op < BLOB_OPS && shown(f, names); op++)
-            put_latency(b, f, op);
-    (void)buf_puts(b, "# HELP pantera_store_errors_total Failed requests to blob stores, before retries.\n"
-                      "# TYPE pantera_store_errors_total counter\n");
-    for (const struct blob_figures *f = all; f; f = f->next)
-        for (unsigned op = 0; op < BLOB_OPS && shown(f, names); op++)
-            for (unsigned r = 0; r < REASONS; r++)
-                (void)buf_printf(b,
-                                 "pantera_store_errors_total{store=\"%s\",operation=\"%s\",reason=\"%s\"} "
-                                 "%llu\n",
-                                 f->name, ops[op], reasons[r].name, (unsigned long long)f->errors[op][r]);
+    metric_set(scrape, METRIC_STORE_DAMAGED_COPIES_TOTAL, (double)blob_cache_damaged(), NULL);
+    for (const struct blob_figures *f = all; f; f = f->next) {
+        if (!*f->name || !scrape_shows_storage(scrape, f->name))
+            continue;
+        for (enum blob_op op = 0; op < BLOB_OPS; op++)
+            operation_metrics(scrape, f, op);
+    }
 }

@@ -188,6 +188,12 @@ def test_the_list_is_checked_without_git(tree):
     assert "is checked in part" in result.stdout
 
 
+def test_only_the_writer_prints_metrics(tree):
+    source = C + 'const char *const head = "# TYPE pantera_things gauge\\n";\n'
+    write(tree, {"src/base/old.c": source})
+    assert "banned: a metric's text: add a row to metrics.def" in lint(tree, "src/base/old.c").stdout
+
+
 def test_the_projects_own_findings_say_once_what_to_do(tree):
     write(tree, {"src/base/old.c": C + "int  copy(char*to,char*from){\nstrcpy( to,from );return 0;}\n"})
     lines = lint(tree, "src/base/old.c").stdout.splitlines()

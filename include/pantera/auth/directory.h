@@ -8,8 +8,9 @@
 #define PANTERA_AUTH_DIRECTORY_H
 
 #include "pantera/auth/sso.h"
-#include "pantera/base/buf.h"
 #include "pantera/worker/periodic.h"
+
+struct scrape;
 
 void directory_prepare(void); /* call it before threads start */
 
@@ -24,7 +25,7 @@ void directory_test(struct http_request *req, const struct provider *p, const ch
  * the roles, and disables users who have left. */
 periodic_fn directory_compare;
 
-void directory_metrics(struct buf *b); /* any thread */
+void directory_metrics(struct scrape *s); /* any thread */
 
 /* --- passwords that another server checks (src/auth/passwords/remote.h) --- */
 /* True if auth_login would send the password of `name` to another server. */

@@ -11,6 +11,8 @@
 
 #include "pantera/auth/account.h"
 
+struct scrape;
+
 struct trust_asked {
     const char *token; /* the job's; NULL: the request's Bearer token */
     const char *rule;  /* only this rule counts; NULL: all do */
@@ -31,6 +33,6 @@ const char *trust_audience(struct http_request *req, const char *format);
 MUST_USE enum err trust_rule_read(struct http_request *req, const json_t *body, json_t **ret_args,
                                   json_t *warnings, struct why *why);
 /* Jobs that this node has accepted and refused since its start. Any thread. */
-void trust_metrics(struct buf *b);
+void trust_metrics(struct scrape *s);
 
 #endif

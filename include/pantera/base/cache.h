@@ -7,9 +7,11 @@
 #ifndef PANTERA_CACHE_H
 #define PANTERA_CACHE_H
 
+#include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
-#include "pantera/base/buf.h"
+struct scrape;
 
 enum cache_kind {
 #define CACHE(kind, name, share, most) kind,
@@ -65,7 +67,7 @@ size_t cache_value_size(const struct cache_entry *entry);
 /* `bytes` 0: a part of the node's memory (resources.h). `percent` shrinks that budget, and the tables
  * below. */
 void cache_configure(uint64_t bytes, unsigned percent);
-void cache_metrics(struct buf *b);
+void cache_metrics(struct scrape *s);
 
 /* For small tables of a fixed size: the configured share of `full` entries or sets; at least 1. */
 uint64_t cache_limit(uint64_t full);

@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "pantera/base/buf.h"
+struct scrape;
 
 enum dependency_kind { DEPENDENCY_STORAGE, DEPENDENCY_UPSTREAM };
 
@@ -55,7 +55,6 @@ void dependencies_review(enum dependency_kind kind, uint64_t (*config_hash)(cons
 /* A new array with {kind, name, remote?, reason, message, since} for each failing dependency, storages
  * first. It has at most `limit` items. */
 json_t *dependencies_failing(size_t limit);
-/* Prometheus text. Unless `names` is set, it includes no names of repositories or remotes. */
-void dependencies_metrics(struct buf *b, bool names);
+void dependencies_metrics(struct scrape *s);
 
 #endif

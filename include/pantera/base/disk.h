@@ -12,8 +12,9 @@
 
 #include <stdint.h>
 
-#include "pantera/base/buf.h"
 #include "pantera/base/err.h"
+
+struct scrape;
 
 enum { DISK_RESERVE = 64 << 20 }; /* bytes; on a small volume a part of its size */
 enum disk_state { DISK_OK, DISK_LOW, DISK_FULL };
@@ -50,7 +51,6 @@ void disk_on_shortage(struct disk *d, void (*relieve)(uint64_t bytes, void *arg)
 void disk_home_is_full(void);
 /* The volume of the data folder. False: it has not been measured yet. */
 bool disk_home(uint64_t *ret_free_bytes, uint64_t *ret_size_bytes);
-/* `names` false: leaves out stores whose names contain a repository. */
-void disk_metrics(struct buf *b, bool names);
+void disk_metrics(struct scrape *s);
 
 #endif

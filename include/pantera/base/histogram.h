@@ -6,15 +6,13 @@
 
 #include <stdint.h>
 
-#include "pantera/base/buf.h"
-
 enum { HISTOGRAM_BOUNDS = 12 };
 struct histogram {
     _Atomic uint64_t took[HISTOGRAM_BOUNDS + 1], took_us;
 };
 
+extern const uint64_t histogram_bounds_us[HISTOGRAM_BOUNDS];
+
 void histogram_add(struct histogram *h, uint64_t us);
-/* Writes one series, without HELP and TYPE. `labels`: `a="b",c="d"` or "". */
-void histogram_put(struct buf *b, const char *name, const char *labels, const struct histogram *h);
 
 #endif

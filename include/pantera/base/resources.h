@@ -5,9 +5,12 @@
 #ifndef PANTERA_RESOURCES_H
 #define PANTERA_RESOURCES_H
 
+#include <stddef.h>
 #include <stdint.h>
 
-#include "pantera/base/buf.h"
+#include "pantera/base/err.h"
+
+struct scrape;
 
 struct resources {
     unsigned cores;
@@ -38,6 +41,6 @@ uint64_t memory_reserved(enum memory_share share);
 /* The most that one process of the sandbox may allocate; 0: the node has no limit. */
 uint64_t memory_for_helper(void);
 
-void resources_metrics(struct buf *b);
+void resources_metrics(struct scrape *s);
 
 #endif

@@ -4,8 +4,9 @@
 #ifndef PANTERA_STALL_H
 #define PANTERA_STALL_H
 
-#include "pantera/base/buf.h"
 #include "pantera/base/loop.h"
+
+struct scrape;
 
 struct stall_watch { /* private; must live until the loop has closed its handles */
     struct stall_watch *next;
@@ -17,6 +18,6 @@ struct stall_watch { /* private; must live until the loop has closed its handles
 
 void stall_watch_start(struct stall_watch *watch, struct loop *loop);
 void stall_watch_stop(struct stall_watch *watch);
-void stall_metrics(struct buf *b);
+void stall_metrics(struct scrape *s);
 
 #endif

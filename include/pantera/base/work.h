@@ -5,8 +5,9 @@
 #ifndef PANTERA_WORK_H
 #define PANTERA_WORK_H
 
-#include "pantera/base/buf.h"
 #include "pantera/base/loop.h"
+
+struct scrape;
 
 enum work_queue {
     WORK_SHORT,
@@ -44,6 +45,6 @@ void work_submit_upload(struct work_input input, struct work *work, struct loop 
 void work_submit_index(struct work_input input, struct work *work, struct loop *home, work_fn *run,
                        work_fn *done);
 
-void work_metrics(struct buf *b);
+void work_metrics(struct scrape *s);
 
 #endif

@@ -25,6 +25,8 @@
 #include "pantera/registry.h"
 #include "pantera/sandbox/parcel.h"
 
+struct scrape;
+
 /* Tells whether a hosted repository has a package. If so, groups do not ask upstream for the
  * package, where anyone could publish the same name. Runs on the loop and only reads rows, with
  * registry_list and registry_has_releases, because its answer is kept until those folders change. Where this
@@ -539,7 +541,7 @@ void registry_forward(struct http_request *req, const struct repo *repo, const c
 void registry_purge(struct http_request *req, const struct repo *repo, const char *path, bool tree,
                     registry_done_cb *done);
 
-/* Figures of this process, as Prometheus text. Any thread. */
-void registry_metrics(struct buf *b, bool names);
+/* Figures of this process. `r` tells which repositories still exist. Any thread. */
+void registry_metrics(struct scrape *s, struct meta_reader *r);
 
 #endif

@@ -8,13 +8,15 @@
 #include <stdbool.h>
 
 struct http_request;
+struct meta_reader;
 struct repo;
 
 /* Counts a download that the policy has refused. */
 void usage_blocked(const struct http_request *req, const struct repo *repo);
 /* Adds a verdict of src/registry/proxy/remote_health.c to the proxy's history. */
 void usage_upstream_note(const struct repo *repo, bool works);
-/* Gives what was counted since the last call, as the member `repositories` of dashboard.flush. */
-json_t *usage_take(void);
+/* Gives what was counted since the last call, as the member `repositories` of dashboard.flush. Also frees
+ * the counters of repositories that were deleted or renamed. */
+json_t *usage_take(struct meta_reader *r);
 
 #endif

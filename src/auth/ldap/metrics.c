@@ -1,23 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The metrics of this process's requests to LDAP servers. */
+#include "pantera/base/metrics.h"
 #include "src/auth/ldap/directory.h"
 
 static _Atomic uint64_t counts[DIRECTORY_EVENTS];
 
 static const struct {
-    const char *name, *labels, *help; /* help NULL: the row continues the metric above it */
+    enum metric metric;
+    const char *result; /* NULL: the metric has no label */
 } series[DIRECTORY_EVENTS] = {
-    [DIRECTORY_ACCEPTED] = { "pantera_ldap_checks_total", "{result=\"accepted\"}",
-                             "Password checks sent to the directory." },
-    [DIRECTORY_REFUSED] = { "pantera_ldap_checks_total", "{result=\"refused\"}", NULL },
-    [DIRECTORY_UNAVAILABLE] = { "pantera_ldap_checks_total", "{result=\"unavailable\"}", NULL },
-    [DIRECTORY_SERVER_FAILED] = { "pantera_ldap_server_failures_total", "",
-                                  "Number of times a directory server was unavailable." },
-    [DIRECTORY_SYNCED] = { "pantera_ldap_syncs_total", "{result=\"done\"}",
-                           "Synchronizations of all linked users with the directory." },
-    [DIRECTORY_SYNC_FAILED] = { "pantera_ldap_syncs_total", "{result=\"failed\"}", NULL },
-    [DIRECTORY_DISABLED] = { "pantera_ldap_users_disabled_total", "",
-                             "Users who were disabled because they are no longer in the directory." },
+    [DIRECTORY_ACCEPTED] = { METRIC_LDAP_CHECKS_TOTAL, "accepted" },
+    [DIRECTORY_REFUSED] = { METRIC_LDAP_CHECKS_TOTAL, "refused" },
+    [DIRECTORY_UNAVAILABLE] = { METRIC_LDAP_CHECKS_TOTAL, "unavailable" },
+    [DIRECTORY_SERVER_FAILED] = { METRIC_LDAP_SERVER_FAILURES_TOTAL, NULL },
+    [DIRECTORY_SYNCED] = { METRIC_LDAP_SYNCS_TOTAL, "done" },
+    [DIRECTORY_SYNC_FAILED] = { METRIC_LDAP_SYNCS_TOTAL, "failed" },
+    [DIRECTORY_DISABLED] = { METRIC_LDAP_USERS_DISABLED_TOTAL, NULL },
 };
 
 void directory_count(enum directory_event event)
@@ -25,12 +23,8 @@ void directory_count(enum directory_event event)
     counts[event]++;
 }
 
-void directory_metrics(struct buf *b)
+void directory_metrics(struct scrape *s)
 {
-    for (unsigned i = 0; i < DIRECTORY_EVENTS; i++) {
-        if (series[i].help)
-            buf_printf(b, "# HELP %s %s\n# TYPE %s counter\n", series[i].name, series[i].help,
-                       series[i].name);
-        buf_printf(b, "%s%s %llu\n", series[i].name, series[i].labels, (unsigned long long)counts[i]);
-    }
+    for (unsigned i = 0; i < DIRECTORY_EVENTS; i++)
+        metric_set(s, series[i].metric, (double)counts[i], LABELS(series[i].result));
 }

@@ -13,6 +13,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/metrics.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/meta/accounts/token.h"
@@ -40,14 +41,10 @@ struct exchange { /* the request's memory */
 
 static _Atomic uint64_t accepted, refused;
 
-void trust_metrics(struct buf *b)
+void trust_metrics(struct scrape *s)
 {
-    (void)buf_printf(b,
-                     "# HELP pantera_trust_exchanges_total CI job tokens checked against trust rules.\n"
-                     "# TYPE pantera_trust_exchanges_total counter\n"
-                     "pantera_trust_exchanges_total{outcome=\"accepted\"} %llu\n"
-                     "pantera_trust_exchanges_total{outcome=\"refused\"} %llu\n",
-                     (unsigned long long)atomic_load(&accepted), (unsigned long long)atomic_load(&refused));
+    metric_set(s, METRIC_TRUST_EXCHANGES_TOTAL, (double)accepted, LABELS("accepted"));
+    metric_set(s, METRIC_TRUST_EXCHANGES_TOTAL, (double)refused, LABELS("refused"));
 }
 
 /* --- the end --- */

@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "pantera/base/metrics.h"
+
 #include <stdarg.h>
 #include <stddef.h>
 #include <setjmp.h>
@@ -126,6 +128,7 @@ static void an_idle_cache_gives_borrowed_room_back(void **state)
 static void the_smallest_cache_keeps_its_newest_entry(void **state)
 {
     struct cache c;
+    struct arena a;
     struct buf metrics;
 
     cache_configure(BUDGET, 0);
@@ -134,7 +137,11 @@ static void the_smallest_cache_keeps_its_newest_entry(void **state)
     cache_trim(&c);
     assert_non_null(cache_find(&c, key_of(MANY - 1)));
     buf_init(&metrics, BUDGET);
-    cache_metrics(&metrics);
+    arena_init(&a);
+    struct scrape *scrape = scrape_new(&a, true);
+    cache_metrics(scrape);
+    assert_int_equal(scrape_write(scrape, &metrics), OK);
+    arena_release(&a);
     assert_non_null(strstr(metrics.data, "pantera_memory_cache_evictions_total{cache=\"files\"} 999\n"));
     buf_free(&metrics);
     cache_close(&c);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "pantera/base/metrics.h"
 #include "pantera/upstream.h"
 
 #include <stdarg.h>
@@ -17,6 +18,7 @@ static void old_servers_are_forgotten_unless_they_are_in_use(void **state)
 {
     struct standing *held = standing_get("http://held");
     char name[32];
+    struct arena a;
     struct buf b;
 
     for (int i = 0; i < 2000; i++) {
@@ -24,7 +26,11 @@ static void old_servers_are_forgotten_unless_they_are_in_use(void **state)
         standing_put(standing_get(name));
     }
     buf_init(&b, 16 << 20);
-    upstream_metrics(&b);
+    arena_init(&a);
+    struct scrape *scrape = scrape_new(&a, true);
+    upstream_metrics(scrape);
+    assert_int_equal(scrape_write(scrape, &b), OK);
+    arena_release(&a);
     assert_null(strstr(b.data, "\"http://server-0\""));
     assert_non_null(strstr(b.data, "\"http://server-1900\""));
     assert_non_null(strstr(b.data, "\"http://held\""));

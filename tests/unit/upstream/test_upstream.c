@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "pantera/base/log.h"
+#include "pantera/base/metrics.h"
 #include "pantera/base/text.h"
 #include "src/upstream/internal.h"
 
@@ -745,28 +746,30 @@ static void the_end_of_a_worker(void **state)
 
 static void metrics(void **state)
 {
+    static const char *const samples[][2] = {
+        { "requests_total", ",result=\"not_found\"} 1" },
+        { "http_requests_total", "} 3" },
+        { "request_duration_seconds_count", "} 2" },
+        { "latency_seconds_bucket", ",le=\"+Inf\"} 2" },
+        { "breaker_state", "} 0" },
+    };
     struct fx *f = *state;
+    struct arena a;
     struct buf b;
-    char line[200];
     run(f, NULL, f->url[0], "near");
     run(f, NULL, f->url[0], "status/404");
+    arena_init(&a);
     buf_init(&b, 1 << 20);
-    upstream_metrics(&b);
-    assert_int_equal(buf_err(&b), OK);
-    snprintf(line, sizeof line, "pantera_upstream_requests_total{remote=\"%s\",result=\"not_found\"} 1\n",
-             f->url[0]);
-    assert_non_null(strstr(b.data, line));
-    snprintf(line, sizeof line, "pantera_upstream_http_requests_total{remote=\"%s\"} 3\n", f->url[0]);
-    assert_non_null(strstr(b.data, line));
-    snprintf(line, sizeof line, "pantera_upstream_request_duration_seconds_count{remote=\"%s\"} 2\n",
-             f->url[0]);
-    assert_non_null(strstr(b.data, line));
-    snprintf(line, sizeof line, "pantera_upstream_latency_seconds_bucket{remote=\"%s\",le=\"+Inf\"} 2\n",
-             f->url[0]);
-    assert_non_null(strstr(b.data, line));
-    snprintf(line, sizeof line, "pantera_upstream_breaker_state{remote=\"%s\"} 0\n", f->url[0]);
-    assert_non_null(strstr(b.data, line));
+    struct scrape *scrape = scrape_new(&a, true);
+    upstream_metrics(scrape);
+    assert_int_equal(scrape_write(scrape, &b), OK);
+    for (size_t i = 0; i < sizeof samples / sizeof *samples; i++) {
+        const char *line = arena_printf(&a, "pantera_upstream_%s{remote=\"%s\"%s\n", samples[i][0], f->url[0],
+                                        samples[i][1]);
+        assert_non_null(strstr(b.data, line));
+    }
     buf_free(&b);
+    arena_release(&a);
 }
 
 int main(void)
