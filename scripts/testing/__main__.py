@@ -93,10 +93,9 @@ def perform_all(plan: list[Step]) -> list[Part]:
     return done + [future.result() for future in started]
 
 
-def shard_plan(chosen: list[str], night: Night, resume: bool) -> Plan:
-    steps = [step for name in chosen for step in Planner(Tier("long", night), resume).shard(name)]
-    others = f"  the other nights' cases: add --week for those, or --night {night.date} to repeat this run"
-    return Plan(steps, () if night.is_whole_week else (others, ""))
+def other_nights(night: Night) -> tuple[str, ...]:
+    line = f"  the other nights' cases: add --week for those, or --night {night.date} to repeat this run"
+    return () if night.is_whole_week else (line, "")
 
 
 def whole_plan(tier: Tier, resume: bool) -> Plan:
@@ -105,8 +104,7 @@ def whole_plan(tier: Tier, resume: bool) -> Plan:
     steps = [] if tier.name == "long" else Planner(Tier("full"), resume).full()
     if not tier.has_long:
         return Plan(steps, BEYOND_FULL)
-    long = shard_plan(list(SHARDS), tier.night, resume)
-    return Plan(steps + long.steps, long.not_run)
+    return Plan(steps + Planner(Tier("long", tier.night), resume).long(), other_nights(tier.night))
 
 
 def date_of(text: str) -> datetime.date:
@@ -132,11 +130,11 @@ def plan_of(words: list[str]) -> Plan:
         raise UsageError("; ".join(wrong))
 
     night = Night(date_of(options.night), is_whole_week=options.week or options.words != ["long"])
+    planner = Planner(Tier(tiers.pop() if tiers else "full", night), options.resume)
     if options.shard:
         if options.words != ["long"]:
             raise UsageError("only the whole long tier has shards; run scripts/test long --shard SHARD")
-        return shard_plan(options.shard, night, options.resume)
-    planner = Planner(Tier(tiers.pop() if tiers else "full", night), options.resume)
+        return Plan([step for name in options.shard for step in planner.shard(name)], other_nights(night))
     if options.words in ([], ["quick"]):
         return Plan(planner.quick(), BEYOND_QUICK)
     if chosen:

@@ -94,6 +94,17 @@ class Planner:
                 steps["unit"],
                 self.processes("processes", Selection([], names.pytest_files()))]
 
+    def long(self) -> list[Step]:
+        """All shards on one machine. Their files share the workers, so that none waits for the last slow
+        file of a shard."""
+        steps = self.fixed_steps()
+        files = names.pytest_files()
+        return [Step("build", build_and_fetch, ("test",)),
+                *(dataclasses.replace(steps[name], background=True)
+                  for name in ("simulation", "libraft", "lint")),
+                *(steps[name] for name in ("chaos", "unit", "tsan", "fuzz")),
+                self.processes("long", Selection([], files), *needs.of_files(files))]
+
     def newest_clients(self) -> Step:
         selection = Selection([], names.matching(*shards.NEWEST_FILES).files)
 

@@ -105,3 +105,8 @@ def test_every_part_and_file_is_in_exactly_one_shard():
     for condition in shards.CONDITIONS:
         assert files_under(condition) == names.in_folders("conformance").files
     assert set(shards.CONDITIONS) <= {name.replace(" ", "_") for name in CONDITIONS}
+
+
+def test_the_long_tier_on_one_machine_has_every_part():
+    planner = plans.Planner(parts.Tier("long"))
+    assert sorted(step.name for step in planner.long()) == sorted(["build", *planner.fixed_steps(), "long"])
