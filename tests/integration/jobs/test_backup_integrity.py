@@ -217,7 +217,7 @@ def test_the_longest_key_file_restores(site, make_site):
 
 @pytest.mark.long
 def test_many_backups_and_jobs(site):
-    """The list has more than one page, and the result of a backup outlives the list of the last jobs."""
+    """The list has more than one page, and the result of a backup outlives the last 100 jobs."""
     name = site.back_up()
     for n in range(1200):
         (site.backups / "backups" / f"2000-{n:04}-00000000.json").write_text("{}")
@@ -225,7 +225,8 @@ def test_many_backups_and_jobs(site):
     assert len(listed) == 1201 and [n for n in listed if listed[n]] == [name]
     for _ in range(101):
         site.job("/retention")
-    assert "backup" not in {row["kind"] for row in site.admin.must("GET", "/jobs")["items"]}
+    kinds = [row["kind"] for row in site.admin.must("GET", "/jobs")["items"]]
+    assert kinds == ["retention"] * 100 + ["backup"]
     assert site.metric("last_success_timestamp_seconds", "backup") > 0
 
 
