@@ -54,7 +54,9 @@ def download(nodes, jobs):
     time.sleep(3)
 
 
-class Site:
+class MeasuredCluster:
+    """Three nodes whose proxy has cached every jar, and what downloads cost them."""
+
     def __init__(self, cluster, upstream_url):
         self.nodes = [cluster.leader(), *cluster.others(cluster.leader())]
         self.admin = self.nodes[0].admin()
@@ -123,6 +125,6 @@ def fleet():
     cluster = Cluster(os.path.join(DIR, "fleet"), config=BEHIND_INGRESS)
     try:
         with origin() as port:
-            return {"fleet": measure(Site(cluster.start(), f"http://127.0.0.1:{port}/maven"))}
+            return {"fleet": measure(MeasuredCluster(cluster.start(), f"http://127.0.0.1:{port}/maven"))}
     finally:
         cluster.stop()

@@ -8,7 +8,7 @@ import statistics
 import time
 
 from artifacts import fill, make_repositories, rows
-from backup_site import Site
+from backup_site import BackupSite
 from load import DIR, LUA, RUNS, median, option, say, wanted, with_cost, wrk
 from pantera import Node, wait_until
 from shipping import shipping_status, wait_shipped, wait_state
@@ -118,7 +118,7 @@ def restoring():
         first.stop()
         fill(replica, rows(ARTIFACTS, flat=0))
         make_objects(replica, store)
-        site, began = Site(first.start(), backups), time.monotonic()
+        site, began = BackupSite(first.start(), backups), time.monotonic()
         site.admin.must("PUT", "/settings/backup", {"period": "1d", "storage": "backups"})
         wait_until("a base", lambda: shipping_status(site.admin)["state"] == "shipping", PATIENCE_SECONDS)
         result = {"artifacts": ARTIFACTS, "base_s": round(time.monotonic() - began, 1),
@@ -126,7 +126,7 @@ def restoring():
         site.admin.put("/files/last", b"last")
         wait_shipped(site.admin)
         first.kill()
-        new = Site(second.start(), backups)
+        new = BackupSite(second.start(), backups)
         result.update(timed_restore(new, site.key()))
         assert new.admin.get("/files/last").body == b"last"
     finally:

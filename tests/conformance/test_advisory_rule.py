@@ -7,7 +7,6 @@ from urllib.parse import quote, urlencode
 import pytest
 
 from browser import use
-from command_line import Cli
 from drivers import FORMATS
 from pantera import PASSWORD, wait_until
 
@@ -22,14 +21,7 @@ numbers = itertools.count(1000)
 one_node = pytest.mark.parametrize("place", [DEFAULT_CONDITION], indirect=True, scope="module")
 
 
-@pytest.fixture(name="cli")
-def _cli(place, tmp_path):
-    cli = Cli(tmp_path, f"http://127.0.0.1:{place.nodes[0].api_port}")
-    cli.variables["PANTERA_TOKEN"] = place.admin.must("POST", "/auth/token/generate", {"label": "a"})["token"]
-    return cli
-
-
-class Scene:
+class AffectedPackage:
     """Three hosted versions behind a proxy and a group, and an advisory about them."""
 
     def __init__(self, place, name="npm", prefix="GHSA", severity=HIGH, events=FIXED):
@@ -39,9 +31,9 @@ class Scene:
         self.alias = f"CVE-2026-{number}"
         self.hosted = place.repository(self.kind)
         for version in VERSIONS:
-            assert self.kind.publish(self.admin, self.hosted, *self.subject(version)).status < 300
+            place.publish(self.kind, self.hosted, *self.subject(version))
         self.proxy = place.proxy(self.kind, self.hosted)
-        self.group = place.repository(self.kind, "-group", members=[self.proxy])
+        self.group = place.group(self.kind, self.proxy)
         self.path = f"/repositories/{self.proxy}"
         affected = {
             "package": {"ecosystem": ecosystem, "name": self.package},
@@ -74,7 +66,7 @@ class Scene:
 
 @pytest.mark.parametrize("name", ECOSYSTEMS)
 def test_every_answer_follows_the_rule_and_its_waiver(place, name):
-    s = Scene(place, name)
+    s = AffectedPackage(place, name)
     assert s.statuses() == s.statuses() == ALL
     s.rule(refuse_from="high", only_fixed=True)
     package, version = s.subject("1.3.0")
@@ -95,7 +87,7 @@ def test_every_answer_follows_the_rule_and_its_waiver(place, name):
 
 @pytest.mark.parametrize("name", [name for name in ECOSYSTEMS if name != "conan"])  # see the manual
 def test_a_fix_in_cooldown_is_reported_until_someone_allows_it(place, name):
-    s = Scene(place, name)
+    s = AffectedPackage(place, name)
 
     def waiting():
         fixes = s.admin.must("GET", "/cooldown/fixes?size=100")["items"]
@@ -105,7 +97,7 @@ def test_a_fix_in_cooldown_is_reported_until_someone_allows_it(place, name):
         artifact = s.package.partition(":")[2]
         s.admin.repo("PUT", f"/{s.hosted}/org/example/{artifact}/1.4.0/{artifact}-1.4.0.pom", b"<project/>")
     assert s.statuses(s.group, versions=["1.2.0"]) == [200]
-    s.admin.must("PATCH", s.path, {"repo": {"cooldown": {"duration": "P7D"}}})
+    place.configure(s.proxy, cooldown={"duration": "P7D"})
     s.rule(refuse_from="high")
     [fix] = wait_until("the fix", waiting)
     assert (fix["version"].lstrip("v"), fix["advisories"], fix["severity"]) == ("1.4.0", [s.id], "high")
@@ -118,10 +110,11 @@ def test_a_fix_in_cooldown_is_reported_until_someone_allows_it(place, name):
 
 
 def test_the_choices_of_the_rule(place):
-    s = Scene(place)
+    s = AffectedPackage(place)
     s.rule(refuse_from="critical", refuse_unknown=True)
     assert s.statuses() == ALL
-    s = Scene(place, severity=[], events=[{"introduced": "0"}, {"fixed": "1.3.0"}, {"introduced": "1.4.0"}])
+    events = [{"introduced": "0"}, {"fixed": "1.3.0"}, {"introduced": "1.4.0"}]
+    s = AffectedPackage(place, severity=[], events=events)
     s.rule(refuse_from="low")
     assert s.statuses() == ALL
     s.rule(refuse_unknown=True, only_fixed=True)
@@ -139,7 +132,7 @@ def test_the_choices_of_the_rule(place):
 
 @pytest.mark.parametrize("name", ["npm", pytest.param("go", marks=pytest.mark.long)])
 def test_used_versions_are_previewed_and_can_be_spared(place, name):
-    s = Scene(place, name)
+    s = AffectedPackage(place, name)
     assert s.statuses(versions=["1.2.0"]) == [200]
     s.rule(refuse_from="high", only_unused=True)
     assert s.statuses(versions=["1.3.0"]) == [403]
@@ -158,7 +151,7 @@ def test_used_versions_are_previewed_and_can_be_spared(place, name):
 @pytest.mark.long
 @one_node
 def test_waivers_and_releases_end_by_themselves(place):
-    waived, released = Scene(place), Scene(place, prefix="MAL")
+    waived, released = AffectedPackage(place), AffectedPackage(place, prefix="MAL")
     waived.rule(refuse_from="low")
     terms = {"reason": "for a moment", "expires": "8s"}
     place.admin.must("POST", "/waivers", {"advisory": waived.id, "repo": waived.proxy, **terms})
@@ -170,8 +163,8 @@ def test_waivers_and_releases_end_by_themselves(place):
 
 
 @one_node
-def test_a_release_of_malware_is_confirmed_listed_and_taken_back(place, cli):
-    s = Scene(place, prefix="MAL")
+def test_a_release_of_malware_is_confirmed_listed_and_taken_back(place):
+    s, cli = AffectedPackage(place, prefix="MAL"), place.cli
     fix = s.explained(repository=s.proxy, package=f"{s.package}@1.2.0")["steps"][-1]["fix"]
     assert s.admin.api(fix["method"], fix["path"], fix["body"]).status == 409
     cli("cooldown", "release", s.proxy, s.package, "1.2.0", "--reason", "research", "--yes")
@@ -183,8 +176,8 @@ def test_a_release_of_malware_is_confirmed_listed_and_taken_back(place, cli):
 
 
 @one_node
-def test_a_waiver_holds_only_in_its_proxy_and_a_release_is_no_waiver(place, cli):
-    s = Scene(place)
+def test_a_waiver_holds_only_in_its_proxy_and_a_release_is_no_waiver(place):
+    s, cli = AffectedPackage(place), place.cli
     assert cli.json("advisory", "preview", s.proxy, "advisories.refuse_from=low")["has_advisories"]
     s.rule(refuse_from="low")
     cli("advisory", "waive", s.id, place.proxy(s.kind, s.hosted), "--reason", "elsewhere")
@@ -201,7 +194,7 @@ def test_a_waiver_holds_only_in_its_proxy_and_a_release_is_no_waiver(place, cli)
 
 @one_node
 def test_explain_reads_messages_and_answers_for_others(place):
-    s = Scene(place, prefix="MAL")
+    s = AffectedPackage(place, prefix="MAL")
     message = f"npm error notarget No matching version found for {s.package}@1.3.0."
     assert s.id in str(s.explained(repository=s.proxy, package=message))
     for query in ({"url": message}, {"repository": s.proxy, "package": "npm error it did not work"}):
@@ -225,7 +218,7 @@ def test_explain_reads_messages_and_answers_for_others(place):
 @pytest.mark.long
 @one_node
 def test_the_console_previews_waives_and_releases(place, tmp_path):
-    s, bad = Scene(place), Scene(place, prefix="MAL")
+    s, bad = AffectedPackage(place), AffectedPackage(place, prefix="MAL")
     assert s.statuses() == ALL
     wait_until("the record of the downloads", lambda: len(s.preview()) == 2)
     s.rule(refuse_from="high")

@@ -15,7 +15,7 @@ import pytest
 from conditions import RepeatedGets
 from drivers import FORMATS
 from pantera import import_file
-from relays import WEB_PAGE, Answer, Relay, days_ago
+from relays import WEB_PAGE, Answer, Relay, RelayedPackage, days_ago
 
 DEFAULT_CONDITION = "one node"
 LONG_AGO_MS = 1577934245000
@@ -26,139 +26,100 @@ def formats(condition=lambda kind: True):
     return pytest.mark.parametrize("kind", [kind for kind in FORMATS if condition(kind)], ids=str)
 
 
-class Scene:
-    """A hosted repository with version 1.0.0 of a package, and a relay that offers it to proxies."""
-
-    def __init__(self, place, kind, relay):
-        self.place, self.kind, self.relay, self.admin = place, kind, relay, place.admin
-        self.hosted, self.package = place.repository(kind), kind.packages[0]
-        self.name = kind.proxied(self.hosted, self.package)  # in proxies
-        self.publish(self.hosted, self.package, "1.0.0")
-        self.data = kind.download(self.admin, self.hosted, self.package, "1.0.0").body
-
-    def publish(self, repo, package, version):
-        response = self.kind.publish(self.admin, repo, package, version)
-        assert response.status < 300, response
-
-    def proxy(self, remote=None, **keys):
-        remotes = [self.relay.remote(self.kind, self.hosted, **remote or {})]
-        return self.place.proxy_of(self.kind, remotes, **keys)
-
-    def group(self, *members, **keys):
-        return self.place.repository(self.kind, "-group", members=members, **keys)
-
-    def proxy_and_group(self, **keys):
-        """Each has a cache of its own."""
-        return self.proxy(**keys), self.group(self.proxy(**keys))
-
-    def versions(self, repo):
-        return self.kind.versions(self.admin, repo, self.name)
-
-    def get(self, repo, version="1.0.0"):
-        """Reads the index first, as clients do."""
-        if self.kind.has_index and self.kind.index(self.admin, repo, self.name).status == 200:
-            self.versions(repo)
-        return self.kind.download(self.admin, repo, self.name, version)
-
-    def assert_serves(self, repo):
-        assert not self.kind.has_index or "1.0.0" in self.versions(repo), repo
-        got = self.get(repo)
-        assert (got.status, got.body) == (200, self.data), (repo, got)
-
-    def offer_as_vendor(self, **keys):
-        """The path of the package's file, if the format has vendor_files."""
-        files = self.kind.vendor_files(self.package, "1.0.0", self.data, **keys)
-        if files:
-            self.hosted = "vendor"
-            self.relay.files = {f"/vendor/{path}": data for path, data in files.items()}
-        return next(iter(files)) if files else None
-
-    @contextlib.contextmanager
-    def block(self, exempt):
-        body = {"reason": "steals tokens", "exempt": [exempt], **self.kind.blocked(self.name, "1.0.0")}
-        number = self.admin.must("POST", "/blocks", body)["id"]
-        try:
-            yield
-        finally:
-            self.admin.must("DELETE", f"/blocks/{number}")
+@pytest.fixture
+def lib(place, kind, relay):
+    return RelayedPackage(place, kind, relay)
 
 
-@pytest.fixture(name="relay")
-def relay_fixture(place):
-    with contextlib.closing(Relay(place)) as relay:
-        yield relay
+def assert_serves(lib, repo):
+    assert not lib.kind.has_index or "1.0.0" in lib.versions(repo), repo
+    got = lib.get(repo)
+    assert (got.status, got.body) == (200, lib.data), (repo, got)
 
 
-@pytest.fixture(name="scene")
-def scene_fixture(place, kind, relay):
-    return Scene(place, kind, relay)
+def offer_as_vendor(lib, **keys):
+    """The path of the package's file, if the format has vendor_files."""
+    files = lib.kind.vendor_files(lib.package, "1.0.0", lib.data, **keys)
+    if files:
+        lib.hosted = "vendor"
+        lib.relay.files = {f"/vendor/{path}": data for path, data in files.items()}
+    return next(iter(files)) if files else None
+
+
+@contextlib.contextmanager
+def blocked(lib, exempt):
+    body = {"reason": "steals tokens", "exempt": [exempt], **lib.kind.blocked(lib.name, "1.0.0")}
+    number = lib.admin.must("POST", "/blocks", body)["id"]
+    try:
+        yield
+    finally:
+        lib.admin.must("DELETE", f"/blocks/{number}")
 
 
 # --- a package is what its index says ---
 
-def rename_in_indexes(scene):
+def rename_in_indexes(lib):
     """Upstream's URLs of the file get another last segment. Nothing changes if the protocol fixes it."""
-    old = scene.kind.file(scene.package, "1.0.0").rsplit("/", 1)[-1]
+    old = lib.kind.file(lib.package, "1.0.0").rsplit("/", 1)[-1]
     new = "Vendor-Build_9_Linux-64bit" + re.search(r"(\.tar)?\.\w+$", old)[0]
 
     def change(answer):
-        if answer.body != scene.data:
+        if answer.body != lib.data:
             answer.body = answer.body.replace(f"/{old}".encode(), f"/{new}".encode())
 
-    scene.relay.change, scene.relay.real_path = change, lambda path: path.replace(new, old)
+    lib.relay.change, lib.relay.real_path = change, lambda path: path.replace(new, old)
 
 
 @pytest.mark.costly
 @formats()
-def test_an_unusual_file_name_escapes_no_policy(scene, kind):
+def test_an_unusual_file_name_escapes_no_policy(lib, kind):
     """Blocks, the cooldown and ownership judge the package that the index names, cached or not."""
-    real, path = scene.hosted, scene.offer_as_vendor()
+    real, path = lib.hosted, offer_as_vendor(lib)
     if not path and kind.has_file_names:
-        rename_in_indexes(scene)
+        rename_in_indexes(lib)
 
     def get(repo):
-        got = scene.get(repo)
-        return scene.admin.repo("GET", f"/{repo}/{path}") if path else got
+        got = lib.get(repo)
+        return lib.admin.repo("GET", f"/{repo}/{path}") if path else got
 
-    warm, cold = scene.proxy(), scene.proxy()
-    assert get(warm).body == scene.data
-    with scene.block(exempt=real):
-        for repo in (warm, cold, scene.group(warm, cold)):
+    warm, cold = lib.proxy(), lib.proxy()
+    assert get(warm).body == lib.data
+    with blocked(lib, exempt=real):
+        for repo in (warm, cold, lib.group(warm, cold)):
             refused = get(repo)
             assert refused.status == 403 and b"steals tokens" in refused.body, (repo, refused)
-    assert get(scene.group(cold)).body == scene.data
-    ours = scene.place.repository(kind)
-    scene.publish(ours, scene.name, "1.1.0")
-    assert get(scene.group(ours, warm, scene.proxy())).status == 404
+    assert get(lib.group(cold)).body == lib.data
+    ours = lib.place.filled(kind, [lib.name], ["1.1.0"])
+    assert get(lib.group(ours, warm, lib.proxy())).status == 404
     if kind.has_index:
-        assert get(scene.group(warm, deny_upstream=[kind.named(scene.name)])).status == 404
-        assert get(scene.proxy(cooldown=WEEK)).status == 403
+        assert get(lib.group(warm, deny_upstream=[kind.named(lib.name)])).status == 404
+        assert get(lib.proxy(cooldown=WEEK)).status == 403
 
 
-def assert_refuses_wrong_bytes(scene, spoil):
+def assert_refuses_wrong_bytes(lib, spoil):
     """Clients get an error, and the right bytes as soon as upstream has them."""
-    scene.admin = scene.admin.without(RepeatedGets)  # a range gets 409 after wrong bytes were sent
-    for repo in scene.proxy_and_group():
-        scene.relay.change = lambda answer: answer.body == scene.data and spoil(answer)
+    lib.admin = lib.admin.without(RepeatedGets)  # a range gets 409 after wrong bytes were sent
+    for repo in lib.proxy_and_group():
+        lib.relay.change = lambda answer: answer.body == lib.data and spoil(answer)
         with contextlib.suppress(http.client.IncompleteRead):  # a slow download begins before the check
-            got = scene.get(repo)
+            got = lib.get(repo)
             assert got.status == 502, (repo, got)
-        scene.relay.change = lambda answer: None
-        scene.assert_serves(repo)
+        lib.relay.repair()
+        assert_serves(lib, repo)
 
 
 @pytest.mark.costly
 @formats(lambda kind: kind.has_versions)
-def test_a_web_page_is_not_served_as_a_package(scene):
-    assert_refuses_wrong_bytes(scene, lambda answer: answer.become_web_page())
+def test_a_web_page_is_not_served_as_a_package(lib):
+    assert_refuses_wrong_bytes(lib, lambda answer: answer.become_web_page())
 
 
 @formats(lambda kind: kind.index_has_digests)
-def test_bytes_that_differ_from_the_index_are_not_served(scene):
+def test_bytes_that_differ_from_the_index_are_not_served(lib):
     def change_last_byte(answer):
         answer.body = answer.body[:-1] + bytes([answer.body[-1] ^ 1])
 
-    assert_refuses_wrong_bytes(scene, change_last_byte)
+    assert_refuses_wrong_bytes(lib, change_last_byte)
 
 
 def send_last_modified(relay, days):
@@ -172,150 +133,147 @@ def send_last_modified(relay, days):
 
 @pytest.mark.costly
 @formats(lambda kind: kind.dated_by)
-def test_a_new_version_needs_an_old_date_from_the_registry(scene, kind):
+def test_a_new_version_needs_an_old_date_from_the_registry(lib, kind):
     """An old Last-Modified counts only where the index has no date. A missing one lets nothing pass."""
     for days, allowed in ((None, False), (0, False), (30, kind.dated_by == "header")):
-        send_last_modified(scene.relay, days)
-        for repo in scene.proxy_and_group(cooldown=WEEK):
-            got = scene.get(repo)
+        send_last_modified(lib.relay, days)
+        for repo in lib.proxy_and_group(cooldown=WEEK):
+            got = lib.get(repo)
             assert got.status == (200 if allowed else 403), (days, repo, got)
             if days == 0 and kind.index_is_judged:
-                assert scene.versions(repo) == set(), repo
+                assert lib.versions(repo) == set(), repo
 
 
 @pytest.mark.costly
 @formats(lambda kind: kind.dated_by and kind.keeps_age)
-def test_an_old_version_passes_without_an_old_last_modified(scene, kind):
+def test_an_old_version_passes_without_an_old_last_modified(lib, kind):
     """Mirrors send the time of their copy, or none. In go the publisher chooses the other date, so it only
     counts if there is no header."""
-    import_file(scene.admin, kind.name, f"{scene.hosted}/{kind.file(scene.package, '1.1.0')}",
-                kind.archive(scene.admin, scene.package, "1.1.0"), LONG_AGO_MS)
+    import_file(lib.admin, kind.name, f"{lib.hosted}/{kind.file(lib.package, '1.1.0')}",
+                kind.archive(lib.admin, lib.package, "1.1.0"), LONG_AGO_MS)
     for days, allowed in ((None, True), (0, kind.dated_by == "index")):
-        send_last_modified(scene.relay, days)
-        for repo in scene.proxy_and_group(cooldown=WEEK):
-            assert ("1.1.0" in scene.versions(repo)) == allowed, (days, repo)
-            assert scene.get(repo, "1.1.0").status == (200 if allowed else 403), (days, repo)
+        send_last_modified(lib.relay, days)
+        for repo in lib.proxy_and_group(cooldown=WEEK):
+            assert ("1.1.0" in lib.versions(repo)) == allowed, (days, repo)
+            assert lib.get(repo, "1.1.0").status == (200 if allowed else 403), (days, repo)
 
 
 # --- remotes and members ---
 
 @pytest.mark.costly
 @formats()
-def test_a_second_remote_gets_its_own_credentials(scene, kind):
+def test_a_second_remote_gets_its_own_credentials(lib, kind):
     """The first remote is a registry with another package, unless its catalog would hide the second one."""
-    scene.relay.token = "second"
-    other = scene.place.repository(kind)
-    scene.publish(other, kind.packages[1], "1.0.0")
-    with contextlib.closing(Relay(scene.place)) as first:
+    lib.relay.token = "second"
+    other = lib.place.filled(kind, [kind.packages[1]])
+    with contextlib.closing(Relay(lib.place)) as first:
         first.token = "first"
         if kind.index_is_catalog or not kind.upstream(other):
             first.every = first.status(404)
-        remotes = [first.remote(kind, other, token="first"),
-                   scene.relay.remote(kind, scene.hosted, token="second")]
-        scene.assert_serves(scene.place.proxy_of(kind, remotes))
-        scene.assert_serves(scene.group(scene.place.proxy_of(kind, remotes)))
+        remotes = [first.remote(kind, other, token="first"), lib.remote(token="second")]
+        assert_serves(lib, lib.place.proxy_of(kind, remotes))
+        assert_serves(lib, lib.group(lib.place.proxy_of(kind, remotes)))
         sent = {(method, path, headers.get("Authorization")) for method, path, headers in first.log}
         sent.discard(("HEAD", kind.upstream(other).lstrip("/"), None))  # near.c only asks for the address
         assert {authorization for _, _, authorization in sent} == {"Bearer first"}
 
 
-def stranger(scene, status, **remote):
+def stranger(lib, status, **remote):
     """A proxy of a registry that has another package, and answers `status` for everything else."""
-    other = scene.place.repository(scene.kind)
-    scene.publish(other, scene.kind.packages[1], "1.0.0")
+    other = lib.place.filled(lib.kind, [lib.kind.packages[1]])
 
     def change(answer):
         answer.status = status if answer.status == 404 else answer.status
 
-    scene.relay.change = change
-    url = scene.relay.url + (f"/{other}" if scene.kind.upstream(other) == "" else scene.kind.upstream(other))
-    return scene.place.proxy_of(scene.kind, [{"url": url, **remote}])
+    lib.relay.change = change
+    url = lib.relay.url + (f"/{other}" if lib.kind.upstream(other) == "" else lib.kind.upstream(other))
+    return lib.place.proxy_of(lib.kind, [{"url": url, **remote}])
 
 
 @pytest.mark.costly
 @formats()
 @pytest.mark.parametrize("status", [401, 403])
-def test_a_member_that_refuses_unknown_names_hides_no_other(scene, kind, status):
-    good = scene.place.proxy(kind, scene.hosted)
+def test_a_member_that_refuses_unknown_names_hides_no_other(lib, kind, status):
+    good = lib.place.proxy(kind, lib.hosted)
     for remote in ({}, {"token": "right", "refuses_unknown": True}):
-        group = scene.group(stranger(scene, status, **remote), good)
-        scene.assert_serves(group)
-        assert scene.get(group, "1.9.0").status == 404
+        group = lib.group(stranger(lib, status, **remote), good)
+        assert_serves(lib, group)
+        assert lib.get(group, "1.9.0").status == 404
 
 
-def assert_error_or_warning(scene, bad, status):
+def assert_error_or_warning(lib, bad, status):
     """The index of a group with the member `bad` is an error, or with partial_indexes names that member."""
-    good = scene.place.proxy(scene.kind, scene.hosted)
-    got = scene.kind.index(scene.admin, scene.group(bad, good), scene.name)
+    good = lib.place.proxy(lib.kind, lib.hosted)
+    got = lib.kind.index(lib.admin, lib.group(bad, good), lib.name)
     assert got.status == status, got
-    partial = scene.group(bad, good, partial_indexes=True)
-    got = scene.kind.index(scene.admin, partial, scene.name)
+    partial = lib.group(bad, good, partial_indexes=True)
+    got = lib.kind.index(lib.admin, partial, lib.name)
     assert (got.status, got.headers["X-Pantera-Partial"]) == (200, bad), got
-    assert scene.versions(partial) == {"1.0.0"}
+    assert lib.versions(partial) == {"1.0.0"}
 
 
 @pytest.mark.costly
 @formats(lambda kind: kind.has_index)
-def test_wrong_credentials_of_a_member_stay_visible(scene):
-    scene.relay.token = "right"
-    assert_error_or_warning(scene, scene.proxy({"token": "expired"}), 403)
+def test_wrong_credentials_of_a_member_stay_visible(lib):
+    lib.relay.token = "right"
+    assert_error_or_warning(lib, lib.proxy({"token": "expired"}), 403)
 
 
 @pytest.mark.costly
 @formats(lambda kind: kind.has_index)
-def test_an_outage_of_a_member_stays_visible(scene):
-    scene.relay.every = scene.relay.status(400)  # a 5xx would also pause the remote, which changes the status
-    assert_error_or_warning(scene, scene.proxy(), 502)
+def test_an_outage_of_a_member_stays_visible(lib):
+    lib.relay.every = lib.relay.status(400)  # a 5xx would also pause the remote, which changes the status
+    assert_error_or_warning(lib, lib.proxy(), 502)
 
 
 @pytest.mark.costly
 @formats(lambda kind: kind.has_index)
 @pytest.mark.parametrize("spoil", [Answer.become_web_page, Answer.become_noise])
-def test_an_unreadable_member_does_not_vanish_silently(scene, spoil):
-    scene.relay.change = lambda answer: answer.status == 200 and spoil(answer)
-    assert_error_or_warning(scene, scene.proxy(), 502)
+def test_an_unreadable_member_does_not_vanish_silently(lib, spoil):
+    lib.relay.change = lambda answer: answer.status == 200 and spoil(answer)
+    assert_error_or_warning(lib, lib.proxy(), 502)
 
 
 # --- one bad entry harms only itself ---
 
 @pytest.mark.costly
 @formats(lambda kind: kind.has_index)
-def test_a_bad_entry_of_upstream_harms_only_itself(scene):
+def test_a_bad_entry_of_upstream_harms_only_itself(lib):
     def spoil(answer):
-        if scene.kind.name == "hexpm" and answer.body.startswith(b"\x1f\x8b"):  # the CRC must stay right
+        if lib.kind.name == "hexpm" and answer.body.startswith(b"\x1f\x8b"):  # the CRC must stay right
             answer.body = gzip.compress(gzip.decompress(answer.body).replace(b"1.1.0", b"../ ?"))
         else:
             answer.body = answer.body.replace(b"1.1.0", b"../ ?")
 
-    scene.publish(scene.hosted, scene.package, "1.1.0")
-    path = scene.offer_as_vendor(bad_entry=True)
+    lib.publish("1.1.0")
+    path = offer_as_vendor(lib, bad_entry=True)
     if not path:
-        scene.relay.change = spoil
-    for repo in scene.proxy_and_group():
+        lib.relay.change = spoil
+    for repo in lib.proxy_and_group():
         if path:
-            assert scene.kind.index(scene.admin, repo, scene.name).status == 200
-            assert scene.admin.repo("GET", f"/{repo}/{path}").body == scene.data
+            assert lib.kind.index(lib.admin, repo, lib.name).status == 200
+            assert lib.admin.repo("GET", f"/{repo}/{path}").body == lib.data
         else:
-            scene.assert_serves(repo)
+            assert_serves(lib, repo)
 
 
 @formats(lambda kind: kind.reads_uploads)
-def test_an_upload_that_the_client_could_not_read_is_refused(scene, kind):
-    whole = kind.archive(scene.admin, scene.package, "1.1.0").rstrip(b"\0")  # a tar ends with padding
+def test_an_upload_that_the_client_could_not_read_is_refused(lib, kind):
+    whole = kind.archive(lib.admin, lib.package, "1.1.0").rstrip(b"\0")  # a tar ends with padding
     for data in (b"", WEB_PAGE, whole[:len(whole) // 2]):
-        refused = kind.publish_file(scene.admin, scene.hosted, scene.package, "1.1.0", data)
+        refused = kind.publish_file(lib.admin, lib.hosted, lib.package, "1.1.0", data)
         assert 400 <= refused.status < 500 and refused.body, (data[:20], refused)
-    for repo in (scene.hosted, scene.group(scene.hosted)):
-        assert kind.versions(scene.admin, repo, scene.package) == {"1.0.0"}
+    for repo in (lib.hosted, lib.group(lib.hosted)):
+        assert kind.versions(lib.admin, repo, lib.package) == {"1.0.0"}
 
 
 @formats()
-def test_a_checksum_without_bytes_stores_nothing(scene, kind):
+def test_a_checksum_without_bytes_stores_nothing(lib, kind):
     """Artifactory's clients first send only a checksum."""
-    for method, path, _, headers in kind.requests(scene.admin, scene.hosted, scene.package, "1.1.0"):
+    for method, path, _, headers in kind.requests(lib.admin, lib.hosted, lib.package, "1.1.0"):
         headers = {**headers, "X-Checksum-Deploy": "true", "X-Checksum": "0" * 64}
-        assert scene.admin.repo(method, path, b"", headers).status // 100 == 4, path
-    assert kind.versions(scene.admin, scene.hosted, scene.package) == {"1.0.0"}
+        assert lib.admin.repo(method, path, b"", headers).status // 100 == 4, path
+    assert kind.versions(lib.admin, lib.hosted, lib.package) == {"1.0.0"}
 
 
 def with_member(archive, name, data=b""):
@@ -341,41 +299,41 @@ NOISE = random.Random(1).randbytes(250_000)
 
 @pytest.mark.costly
 @formats(lambda kind: kind.reads_uploads and kind.name != "docker")
-def test_a_large_upload_that_is_cut_off_is_refused(scene, kind):
+def test_a_large_upload_that_is_cut_off_is_refused(lib, kind):
     """Its manifest is complete, and so is the first block that the server reads."""
     if kind.reads_names:
-        whole = with_member(kind.archive(scene.admin, scene.package, "1.1.0"), "noise.bin", NOISE)
+        whole = with_member(kind.archive(lib.admin, lib.package, "1.1.0"), "noise.bin", NOISE)
     else:
-        whole = kind.examples.with_payload(scene.package, "1.1.0", NOISE)
+        whole = kind.examples.with_payload(lib.package, "1.1.0", NOISE)
     size = len(whole.rstrip(b"\0"))  # a tar ends with padding
     for cut in (size // 2, size // 1024 * 512, size * 9 // 10, size - 4):
-        refused = kind.publish_file(scene.admin, scene.hosted, scene.package, "1.1.0", whole[:cut])
+        refused = kind.publish_file(lib.admin, lib.hosted, lib.package, "1.1.0", whole[:cut])
         assert refused.status in (400, 422), (cut, size, refused)
         assert b"cut off" in refused.body or b"truncated" in refused.body, (cut, size, refused)
-    accepted = kind.publish_file(scene.admin, scene.hosted, scene.package, "1.1.0", whole)
+    accepted = kind.publish_file(lib.admin, lib.hosted, lib.package, "1.1.0", whole)
     assert accepted.status < 300, accepted
 
 
 @formats(lambda kind: kind.reads_names)
-def test_an_archive_may_have_names_outside_ascii(scene, kind):
-    data = with_member(kind.archive(scene.admin, scene.package, "1.1.0"), "größe-文.txt")
-    accepted = kind.publish_file(scene.admin, scene.hosted, scene.package, "1.1.0", data)
+def test_an_archive_may_have_names_outside_ascii(lib, kind):
+    data = with_member(kind.archive(lib.admin, lib.package, "1.1.0"), "größe-文.txt")
+    accepted = kind.publish_file(lib.admin, lib.hosted, lib.package, "1.1.0", data)
     assert accepted.status < 300, accepted
-    for repo in (scene.hosted, *scene.proxy_and_group()):
-        assert scene.get(repo, "1.1.0").body == data, repo
+    for repo in (lib.hosted, *lib.proxy_and_group()):
+        assert lib.get(repo, "1.1.0").body == data, repo
 
 
 @formats()
-def test_a_proxy_does_not_pass_on_the_folders_of_upstream(scene):
+def test_a_proxy_does_not_pass_on_the_folders_of_upstream(lib):
     """Web servers answer the address of a folder with a page. Only download sites are meant to show it."""
     def change(answer):
         answer.status = 200
         answer.become_web_page()
 
-    scene.relay.change = change
-    for repo in scene.proxy_and_group(**({"site_urls": "ignore"} if scene.kind.name == "file" else {})):
+    lib.relay.change = change
+    for repo in lib.proxy_and_group(**({"site_urls": "ignore"} if lib.kind.name == "file" else {})):
         for folder in ("", "some/", "some/deeper/"):
-            assert scene.admin.repo("GET", f"/{repo}/{folder}").body != WEB_PAGE, (repo, folder)
+            assert lib.admin.repo("GET", f"/{repo}/{folder}").body != WEB_PAGE, (repo, folder)
 
 
 @formats()
@@ -383,7 +341,7 @@ def test_an_empty_repository_has_a_valid_index(place, kind):
     """Clients can use it before the first upload: its catalogs exist, and a package is simply not found."""
     hosted = place.repository(kind)
     proxy = place.proxy(kind, hosted)
-    groups = [place.repository(kind, "-group", members=members) for members in ([hosted], [hosted, proxy])]
+    groups = [place.group(kind, *members) for members in ([hosted], [hosted, proxy])]
     for repo in (hosted, proxy, *groups):
         for path in kind.catalogs:
             got = place.admin.repo("GET", f"/{repo}/{path.format(hosted=hosted)}")

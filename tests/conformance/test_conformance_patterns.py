@@ -34,14 +34,14 @@ def grant(site, permissions):
     site.admin.must("PUT", "/roles/team", {"permissions": permissions})
 
 
-class Scene:
+class TwoTeams:
+    """A hosted repository with one package that the user's pattern matches, and one of another team."""
+
     def __init__(self, site, kind):
         self.site, self.kind, self.user = site, kind, site.user
         name, self.pattern = kind.examples.owned_name, kind.examples.team_pattern
         self.mine, self.other = name.format("team"), name.format("other")
-        self.hosted = site.repository(kind)
-        for package in (self.other, self.mine):
-            assert kind.publish(site.admin, self.hosted, package, "1.0.0").status < 300
+        self.hosted = site.filled(kind, [self.other, self.mine])
 
     def allow(self, repo, *actions):
         grant(self.site, {f"{repo}/{self.pattern}": actions, "*/unused": ["read"]})
@@ -69,23 +69,23 @@ def only_mine(text):
     return "team" in text.lower() and "other" not in text.lower()
 
 
-def check_reading(scene, repo, mine, other):
-    kind, user = scene.kind, scene.user
+def check_reading(teams, repo, mine, other):
+    kind, user = teams.kind, teams.user
     for package in (mine, other):  # a proxy has both in its cache, and a shared index has been composed
-        assert kind.versions(scene.site.admin, repo, package) == {"1.0.0"}
+        assert kind.versions(teams.site.admin, repo, package) == {"1.0.0"}
     assert kind.download(user, repo, other, "1.0.0").status in (403, 404)
     assert kind.download(user, repo, mine, "1.0.0").status == 200
-    assert kind.download(scene.site.admin, repo, other, "1.0.0").status == 200
+    assert kind.download(teams.site.admin, repo, other, "1.0.0").status == 200
     assert kind.download(user, repo, other, "1.0.0").status in (403, 404)
     assert kind.versions(user, repo, mine) == {"1.0.0"}
     assert kind.versions(user, repo, other) == (set() if kind.index_is_filtered else {"1.0.0"})
     for path in kind.examples.listings:
         listed = user.repo("GET", path if path.startswith("/") else f"/{repo}/{path}")
         assert "other" not in text_of(listed), (path, listed)
-        assert repo != scene.hosted or only_mine(text_of(listed)), (path, listed)
+        assert repo != teams.hosted or only_mine(text_of(listed)), (path, listed)
 
     def tree_has_mine():
-        found = " ".join(scene.tree(repo))
+        found = " ".join(teams.tree(repo))
         assert "other" not in found.lower(), found
         return only_mine(found) or not kind.proxy_has_versions
 
@@ -95,10 +95,10 @@ def check_reading(scene, repo, mine, other):
 
 @every_format
 def test_a_reader_gets_only_the_named_packages(site, kind):
-    s = Scene(site, kind)
+    s = TwoTeams(site, kind)
     proxy = site.proxy(kind, s.hosted)
-    group = site.repository(kind, "-group", members=[s.hosted])
-    behind = site.repository(kind, "-group", members=[proxy])
+    group = site.group(kind, s.hosted)
+    behind = site.group(kind, proxy)
     if not kind.has_index:  # a proxy lists only what it has cached
         for package in (s.mine, s.other):
             kind.download(site.admin, proxy, package, "1.0.0")
@@ -114,8 +114,8 @@ def test_a_reader_gets_only_the_named_packages(site, kind):
 
 @every_format
 def test_search_follows_the_patterns_on_a_group(site, kind):
-    s = Scene(site, kind)
-    first, second = sorted(site.repository(kind, "-group", members=[s.hosted]) for _ in range(2))
+    s = TwoTeams(site, kind)
+    first, second = sorted(site.group(kind, s.hosted) for _ in range(2))
 
     def found(client, query):
         """{repository: paths}, without the repositories of other tests."""
@@ -144,7 +144,7 @@ def test_search_follows_the_patterns_on_a_group(site, kind):
 
 @every_format
 def test_the_api_shows_only_the_named_packages(site, kind):
-    s = Scene(site, kind)
+    s = TwoTeams(site, kind)
     s.allow(s.hosted, "read")
     search = "/search?" + urlencode({"q": f"repo:{s.hosted}"})
     files = site.admin.must("GET", search)["items"]
@@ -175,7 +175,7 @@ def test_the_api_shows_only_the_named_packages(site, kind):
 @every_format
 def test_events_tell_only_of_the_named_packages(site, kind):
     start = site.admin.must("GET", "/audit?size=1")["items"][0]["seq"]
-    s = Scene(site, kind)
+    s = TwoTeams(site, kind)
     s.allow(s.hosted, "read")
 
     def heard():
@@ -196,8 +196,8 @@ def test_events_tell_only_of_the_named_packages(site, kind):
 
 @every_format
 def test_a_writer_changes_only_the_named_packages(site, kind):
-    s = Scene(site, kind)
-    group = site.repository(kind, "-group", members=[s.hosted], upload_to=s.hosted)
+    s = TwoTeams(site, kind)
+    group = site.group(kind, s.hosted, upload_to=s.hosted)
     s.allow(s.hosted, "read")
     method, path, body, headers = kind.requests(site.admin, s.hosted, s.mine, "1.1.0")[-1]
     assert s.user.repo(method, path, body, headers).status == 403
@@ -238,14 +238,14 @@ def test_a_writer_changes_only_the_named_packages(site, kind):
 
 @pytest.mark.parametrize("name", ["cargo", "gem", "nuget", "pypi"])
 def test_a_yank_needs_the_name(site, name):
-    s = Scene(site, KINDS[name])
+    s = TwoTeams(site, KINDS[name])
     s.allow(s.hosted, "write")
     answers = [s.user.api("POST", f"/{name}/{s.hosted}/{p}/1.0.0/yank") for p in (s.other, s.mine)]
     assert [answer.status for answer in answers] == [403, 204], answers
 
 
 def test_a_helm_provenance_belongs_to_its_chart(site):
-    s = Scene(site, KINDS["helm"])
+    s = TwoTeams(site, KINDS["helm"])
     grant(site, {f"{s.hosted}/{s.mine}": ["read", "write"], f"{s.hosted}/charts": ["write"]})
     for name, statuses in ((s.mine, [201, 200]), (s.other, [403, 404])):
         data = prov(name, "1.0.0", s.kind.download(site.admin, s.hosted, name, "1.0.0").body)
@@ -262,7 +262,7 @@ def test_the_files_of_a_deb_source_package_need_its_name(site, tmp_path):
 
 
 def test_properties_need_the_name(site):
-    s = Scene(site, KINDS["npm"])
+    s = TwoTeams(site, KINDS["npm"])
     s.allow(s.hosted, "write")
     for package, status in ((s.mine, 200), (s.other, 403)):
         path = s.kind.file(package, "1.0.0")
@@ -277,7 +277,7 @@ def test_rpm_groups_need_the_whole_repository(site):
 
 
 def test_npm_removes_versions_only_with_delete_on_that_name(site):
-    s = Scene(site, KINDS["npm"])
+    s = TwoTeams(site, KINDS["npm"])
     assert s.kind.publish(site.admin, s.hosted, s.mine, "2.0.0").status == 201
     url = f"/{s.hosted}/@team%2flib"
     for deletable, status in (("@other/*", 403), ("@team/*", 200)):
@@ -358,7 +358,7 @@ def test_the_name_of_a_folder_or_scope_gets_a_warning(site, kind, container, mea
 
 
 def test_authority_only_shrinks(site):
-    s = Scene(site, KINDS["file"])
+    s = TwoTeams(site, KINDS["file"])
     repo, user = s.hosted, s.user
     own = {f"{repo}/top/team/**": ["read", "write"], f"{repo}/a*": ["read"]}
     managing = {"api_role_permissions": ["*"], "api_repository_permissions": ["*"]}
@@ -390,7 +390,7 @@ def test_authority_only_shrinks(site):
 
 
 def test_figures_of_the_whole_repository_stay_hidden(site):
-    s = Scene(site, KINDS["file"])
+    s = TwoTeams(site, KINDS["file"])
     grant(site, {f"{s.hosted}/{s.pattern}": ["read"]})
     assert [item["name"] for item in s.user.must("GET", "/repositories")["items"]] == [s.hosted]
     for path in ("/dashboard/stats", "/dashboard/repositories"):
@@ -402,7 +402,7 @@ def test_figures_of_the_whole_repository_stay_hidden(site):
 
 
 def test_anonymous_clients_are_asked_to_sign_in_for_other_names(site):
-    s = Scene(site, KINDS["npm"])
+    s = TwoTeams(site, KINDS["npm"])
     key = f"{s.hosted}/{s.pattern}"
     assert site.admin.api("PUT", "/roles/anonymous", {"permissions": {key: ["write"]}}).status == 400
     site.admin.must("PUT", "/roles/anonymous", {"permissions": {key: ["read"]}})
@@ -414,9 +414,9 @@ def test_anonymous_clients_are_asked_to_sign_in_for_other_names(site):
 
 @every_format
 def test_a_reader_of_a_group_gets_what_all_members_have(site, kind):
-    s, second = Scene(site, kind), site.repository(kind)
-    assert kind.publish(site.admin, second, s.mine, "1.1.0").status < 300
-    group = site.repository(kind, "-group", members=[s.hosted, second])
+    s = TwoTeams(site, kind)
+    second = site.filled(kind, [s.mine], ["1.1.0"])
+    group = site.group(kind, s.hosted, second)
     grant(site, {f"{group}/{s.pattern}": ["read"]})
     for member in (s.hosted, second):
         for item in site.admin.must("GET", f"/repositories/{member}/packages")["items"]:
@@ -442,9 +442,9 @@ def test_a_reader_of_a_group_gets_what_all_members_have(site, kind):
 
 @every_format
 def test_the_api_of_a_group_does_not_give_upstreams_files_of_our_names(site, kind):
-    s, ours = Scene(site, kind), site.repository(kind)
+    s, ours = TwoTeams(site, kind), site.repository(kind)
     proxy = site.proxy(kind, s.hosted)
-    group = site.repository(kind, "-group", members=[ours, proxy])
+    group = site.group(kind, ours, proxy)
     mine, other = (kind.proxied(s.hosted, package) for package in (s.mine, s.other))
     for package in (mine, other):
         assert kind.download(site.admin, group, package, "1.0.0").status == 200
@@ -464,8 +464,7 @@ YANKS = {"cargo": "api/v1/crates/lib/1.0.0/yank", "gem": "api/v1/gems/yank?gem_n
 
 @pytest.mark.parametrize("kind", [kind for kind in FORMATS if kind.name in YANKS], ids=str)
 def test_a_yank_needs_the_same_right_on_every_route(site, kind):
-    repo = site.repository(kind)
-    assert kind.publish(site.admin, repo, "lib", "1.0.0").status < 300
+    repo = site.filled(kind, ["lib"])
     version = f"/{kind.name}/{repo}/lib/1.0.0"
     for right, yank, unyank in (("read", 403, 403), ("write", 204, 204), ("delete", 204, 403)):
         grant(site, {repo: sorted({"read", right})})

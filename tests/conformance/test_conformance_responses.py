@@ -9,7 +9,7 @@ import pytest
 from drivers import FORMATS
 from pantera import figure_of, wait_until
 from places import Place
-from relays import WEB_PAGE, Relay
+from relays import WEB_PAGE, Relay, RelayedPackage
 
 DEFAULT_CONDITION = "one node"
 INDEXED = [kind for kind in FORMATS if kind.has_index]
@@ -28,38 +28,21 @@ VALID_FIRST_INDEXES = VALID_INDEXES | {("conda", "nothing")}
 VALID_FILES = {("conan", fault) for fault in BAD if fault != "a web page"}
 
 
-class Scene:
-    """A hosted repository with version 1.0.0 of a package, and a relay that offers it to proxies."""
+def spoil(relay, fault, only=None):
+    content_type, body_of = BAD[fault]
 
-    def __init__(self, place, kind, relay):
-        self.place, self.kind, self.relay = place, kind, relay
-        self.hosted = place.repository(kind)
-        self.name = kind.proxied(self.hosted, kind.packages[0])
-        self.remote = relay.remote(kind, self.hosted)
-        self.publish("1.0.0")
-
-    def publish(self, version):
-        assert self.kind.publish(self.place.admin, self.hosted, self.kind.packages[0], version).status < 300
-
-    def spoil(self, fault, only=None):
-        content_type, body_of = BAD[fault]
-
-        def change(answer):
-            if answer.status == 200 and only in (None, answer.body):
-                kept = content_type or answer.headers.get("Content-Type", "")
-                answer.headers, answer.body = {"Content-Type": kept}, body_of(answer.body)
-        self.relay.change = change
-
-    def repair(self):
-        self.relay.change = lambda answer: None
+    def change(answer):
+        if answer.status == 200 and only in (None, answer.body):
+            kept = content_type or answer.headers.get("Content-Type", "")
+            answer.headers, answer.body = {"Content-Type": kept}, body_of(answer.body)
+    relay.change = change
 
 
-@pytest.fixture(name="relay")
-def _relay(place):
+@pytest.fixture(autouse=True)
+def no_reader_crashes(place):
     """A reader that crashes lets any response in, so the tests must also show that none has crashed."""
     before = counted(place.admin.clients, "pantera_sandbox_failures_total")
-    with contextlib.closing(Relay(place)) as relay:
-        yield relay
+    yield
     assert counted(place.admin.clients, "pantera_sandbox_failures_total") == before
 
 
@@ -78,56 +61,56 @@ def is_failing(clients, proxy):
 @pytest.mark.costly
 @pytest.mark.parametrize("kind", INDEXED, ids=str)
 def test_a_bad_index_is_not_a_first_copy(place, kind, relay):
-    scene, admin = Scene(place, kind, relay), place.admin
+    lib, admin = RelayedPackage(place, kind, relay), place.admin
     with contextlib.closing(Relay(place)) as healthy:
         for fault in [fault for fault in BAD if (kind.name, fault) not in VALID_FIRST_INDEXES]:
-            scene.spoil(fault)
-            alone = place.proxy_of(kind, [scene.remote])
-            assert kind.index(admin, alone, scene.name).status == 502, fault
+            spoil(relay, fault)
+            alone = lib.proxy()
+            assert kind.index(admin, alone, lib.name).status == 502, fault
             assert rejected(admin.clients, alone), fault
-            both = place.proxy_of(kind, [scene.remote, healthy.remote(kind, scene.hosted)])
+            both = place.proxy_of(kind, [lib.remote(), healthy.remote(kind, lib.hosted)])
             # A slow part of an index begins before its check, and then breaks off. Clients ask again.
-            listed = wait_until("a whole index", lambda both=both: kind.versions(admin, both, scene.name))
+            listed = wait_until("a whole index", lambda both=both: lib.versions(both))
             assert listed == {"1.0.0"}, fault
 
 
 @pytest.mark.costly
 @pytest.mark.parametrize("kind", INDEXED, ids=str)
 def test_a_bad_index_replaces_no_copy(place, kind, relay):
-    scene, admin = Scene(place, kind, relay), place.admin
+    lib, admin = RelayedPackage(place, kind, relay), place.admin
     for fault in [fault for fault in BAD if (kind.name, fault) not in VALID_INDEXES]:
-        scene.repair()
-        proxy = place.proxy_of(kind, [scene.remote])
-        assert kind.versions(admin, proxy, scene.name) == {"1.0.0"}
+        relay.repair()
+        proxy = lib.proxy()
+        assert lib.versions(proxy) == {"1.0.0"}
         wait_until("the copy is stored", lambda: not counted(admin.clients, "pantera_proxy_flights"))
-        scene.spoil(fault)
-        assert kind.versions(admin, proxy, scene.name) == {"1.0.0"}, fault
+        spoil(relay, fault)
+        assert lib.versions(proxy) == {"1.0.0"}, fault
         assert rejected(admin.clients, proxy), fault
 
 
 @pytest.mark.costly
 @pytest.mark.parametrize("kind", [kind for kind in FORMATS if kind.has_versions], ids=str)
 def test_a_bad_file_is_neither_served_nor_kept(place, kind, relay):
-    scene, admin = Scene(place, kind, relay), place.admin
-    data = kind.download(admin, scene.hosted, kind.packages[0], "1.0.0").body
+    lib, admin = RelayedPackage(place, kind, relay), place.admin
     for fault in [fault for fault in BAD if (kind.name, fault) not in VALID_FILES]:
-        proxy = place.proxy_of(kind, [scene.remote])
-        scene.spoil(fault, only=data)
-        assert not kind.has_index or kind.versions(admin, proxy, scene.name)
+        proxy = lib.proxy()
+        spoil(relay, fault, only=lib.data)
+        assert not kind.has_index or lib.versions(proxy)
         with contextlib.suppress(http.client.IncompleteRead):  # A slow download begins before the check.
-            assert kind.download(admin, proxy, scene.name, "1.0.0").status == 502, fault
-        scene.repair()
-        assert kind.download(admin, proxy, scene.name, "1.0.0").body == data, fault
+            assert kind.download(admin, proxy, lib.name, "1.0.0").status == 502, fault
+        relay.repair()
+        assert kind.download(admin, proxy, lib.name, "1.0.0").body == lib.data, fault
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("fault", ["fork", "segfault", "allocate"])
 def test_a_failing_sandbox_is_not_a_bad_response(place, relay, make_node, tmp_path, fault):
     """Without any helper, no index can be composed. A reader that fails lets the new copy in at once."""
-    node, scenes = make_node(), {f"{kind}-{fault}": Scene(place, kind, relay) for kind in INDEXED}
+    node = make_node()
+    libs = {f"{kind}-{fault}": RelayedPackage(place, kind, relay) for kind in INDEXED}
     admin = node.admin()
-    for proxy, scene in scenes.items():
-        repo = {"type": f"{scene.kind.name}-proxy", "storage": "default", "remotes": [scene.remote],
+    for proxy, lib in libs.items():
+        repo = {"type": f"{lib.kind.name}-proxy", "storage": "default", "remotes": [lib.remote()],
                 "cache": {"metadata": {"ttl": "0s"}}}
         admin.must("PUT", f"/repositories/{proxy}", {"repo": repo})
 
@@ -137,16 +120,16 @@ def test_a_failing_sandbox_is_not_a_bad_response(place, relay, make_node, tmp_pa
         return Place([node.start()], tmp_path).admin
 
     admin = restart("")
-    for proxy, scene in scenes.items():
-        assert scene.kind.versions(admin, proxy, scene.name) == {"1.0.0"}
-        scene.publish("1.1.0")
+    for proxy, lib in libs.items():
+        assert lib.kind.versions(admin, proxy, lib.name) == {"1.0.0"}
+        lib.publish("1.1.0")
     admin = restart("sandbox.fork=EIO:1+" if fault == "fork" else "sandbox.validate=EIO:1+")
-    for proxy, scene in scenes.items():
-        assert scene.kind.index(admin, proxy, scene.name).status in (200, 503), proxy
+    for proxy, lib in libs.items():
+        assert lib.kind.index(admin, proxy, lib.name).status in (200, 503), proxy
         assert not rejected(admin.clients, proxy) and not is_failing(admin.clients, proxy), proxy
     if fault == "fork":
         admin = restart("")
     else:
-        assert counted(admin.clients, "pantera_sandbox_failures_total") >= len(scenes)
-    for proxy, scene in scenes.items():
-        assert scene.kind.versions(admin, proxy, scene.name) == {"1.0.0", "1.1.0"}, proxy
+        assert counted(admin.clients, "pantera_sandbox_failures_total") >= len(libs)
+    for proxy, lib in libs.items():
+        assert lib.kind.versions(admin, proxy, lib.name) == {"1.0.0", "1.1.0"}, proxy

@@ -20,36 +20,35 @@ SEARCHES = {
 
 
 @pytest.fixture(name="relays")
-def two_relays(place):
-    with contextlib.closing(Relay(place)) as first, contextlib.closing(Relay(place)) as second:
-        yield first, second
+def two_relays(place, relay):
+    with contextlib.closing(Relay(place)) as second:
+        yield relay, second
 
 
-class Scene:
+class RivalProxies:
     """A public proxy has cached a stranger's 1.0.0 and 1.9.0. A private proxy has the real 1.0.0."""
 
     def __init__(self, place, kind, relays):
         self.place, self.kind, self.admin, self.relay = place, kind, place.admin, relays[0]
         theirs, ours, package = place.repository(kind), place.repository(kind), kind.packages[0]
         for repo, version in (theirs, "1.0.0"), (theirs, "1.9.0"), (ours, "1.0.0"):
-            assert kind.publish(self.admin, repo, package, version, repo).status < 300
+            place.publish(kind, repo, package, version, repo)
         self.name = kind.proxied(theirs, package)
         self.real = kind.download(self.admin, ours, package, "1.0.0").body
         if self.name != package:  # An image's name includes the upstream's repository.
             relays[1].real_path = lambda path: path.replace(theirs, ours)
         self.public = place.proxy_of(kind, [relays[0].remote(kind, theirs)])
         self.private = place.proxy_of(kind, [relays[1].remote(kind, ours)])
-        inner = place.repository(kind, "-group", members=[self.public])
-        self.group = place.repository(kind, "-group", members=[inner, self.private], allow_upstream=["*"])
+        self.group = place.group(kind, place.group(kind, self.public), self.private, allow_upstream=["*"])
         self.deny("unrelated*")
         for version in "1.0.0", "1.9.0":
             assert self.get(self.group, version).status == 200
 
     def deny(self, *patterns):
-        self.admin.must("PATCH", f"/repositories/{self.public}", {"repo": {"deny_upstream": patterns}})
+        self.place.configure(self.public, deny_upstream=patterns)
 
     def limit(self, proxy, *patterns):
-        self.admin.must("PATCH", f"/repositories/{proxy}", {"repo": {"only_upstream": patterns}})
+        self.place.configure(proxy, only_upstream=patterns)
         self.relay.log.clear()
 
     @property
@@ -73,76 +72,77 @@ class Scene:
         return [path for _, path, _ in self.relay.log if self.kind.word(self.name).lower() in path.lower()]
 
 
+@pytest.fixture
+def rivals(place, kind, relays):
+    return RivalProxies(place, kind, relays)
+
+
 @pytest.mark.parametrize("kind", FORMATS, ids=str)
-def test_a_denied_name_comes_only_from_the_other_proxy(place, kind, relays):
-    scene = Scene(place, kind, relays)
-    scene.deny_package()
+def test_a_denied_name_comes_only_from_the_other_proxy(place, kind, rivals):
+    rivals.deny_package()
     if kind.has_index:
-        assert scene.versions(scene.group) == scene.versions(scene.private) != set()
-        assert kind.passes_signature or scene.versions(scene.public) == set()
-    assert scene.get(scene.group, "1.0.0").body == scene.real
-    for repo in scene.group, scene.public:
-        assert scene.get(repo, "1.9.0").status == 404
+        assert rivals.versions(rivals.group) == rivals.versions(rivals.private) != set()
+        assert kind.passes_signature or rivals.versions(rivals.public) == set()
+    assert rivals.get(rivals.group, "1.0.0").body == rivals.real
+    for repo in rivals.group, rivals.public:
+        assert rivals.get(repo, "1.9.0").status == 404
         for item in place.admin.must("GET", f"/repositories/{repo}/packages")["items"]:
             page = place.admin.must("GET", f"/repositories/{repo}/packages/{quote(item['name'])}")
             assert "1.9.0" not in str([item, page["versions"]])
         if kind.name in SEARCHES:
-            found = place.admin.repo("GET", f"/{repo}/{SEARCHES[kind.name]}{quote(scene.name)}")
+            found = place.admin.repo("GET", f"/{repo}/{SEARCHES[kind.name]}{quote(rivals.name)}")
             assert found.status in (200, 404) and b"1.9.0" not in found.body
-    assert not scene.leaks()
-    scene.deny()
+    assert not rivals.leaks()
+    rivals.deny()
     if not kind.merges_members:  # In an upgraded cluster, the private proxy now owns the whole package.
-        place.admin.api("POST", f"/repositories/{scene.group}/free", {"package": scene.name, "version": "*"})
-    assert scene.get(scene.group, "1.9.0").status == 200
+        package = {"package": rivals.name, "version": "*"}
+        place.admin.api("POST", f"/repositories/{rivals.group}/free", package)
+    assert rivals.get(rivals.group, "1.9.0").status == 200
 
 
 @pytest.mark.upgraded
 @pytest.mark.parametrize("kind", FORMATS, ids=str)
-def test_a_limited_proxy_serves_only_its_names(place, kind, relays):
-    scene = Scene(place, kind, relays)
-    scene.limit(scene.public, "other*")
-    scene.relay.every = scene.relay.status(409)
-    assert not kind.has_index or scene.versions(scene.group) == scene.versions(scene.private) != set()
-    assert scene.get(scene.group, "1.0.0").body == scene.real
-    assert scene.get(scene.group, "1.9.0").status == 404
-    refused = scene.get(scene.public, "1.9.0")
+def test_a_limited_proxy_serves_only_its_names(place, kind, rivals):
+    rivals.limit(rivals.public, "other*")
+    rivals.relay.every = rivals.relay.status(409)
+    assert not kind.has_index or rivals.versions(rivals.group) == rivals.versions(rivals.private) != set()
+    assert rivals.get(rivals.group, "1.0.0").body == rivals.real
+    assert rivals.get(rivals.group, "1.9.0").status == 404
+    refused = rivals.get(rivals.public, "1.9.0")
     assert refused.status == 404 and b"an administrator can add" in refused.body, refused
-    assert not scene.leaks()
-    scene.relay.every = scene.relay.relay
-    scene.limit(scene.public, "other*", scene.pattern)
-    assert scene.get(scene.public, "1.9.0").status == 200
-    emptied = place.admin.api("PATCH", f"/repositories/{scene.public}", {"repo": {"only_upstream": []}})
+    assert not rivals.leaks()
+    rivals.relay.every = rivals.relay.relay
+    rivals.limit(rivals.public, "other*", rivals.pattern)
+    assert rivals.get(rivals.public, "1.9.0").status == 200
+    emptied = place.admin.api("PATCH", f"/repositories/{rivals.public}", {"repo": {"only_upstream": []}})
     assert emptied.status == 400, emptied
 
 
 @pytest.mark.upgraded
 @pytest.mark.parametrize("kind", FORMATS, ids=str)
-def test_no_member_stands_in_for_a_limited_proxy(place, kind, relays):
-    scene = Scene(place, kind, relays)
-    scene.limit(scene.private, scene.pattern)
-    place.admin.must("DELETE", f"/repositories/{scene.private}/cache")
+def test_no_member_stands_in_for_a_limited_proxy(place, kind, relays, rivals):
+    rivals.limit(rivals.private, rivals.pattern)
+    place.admin.must("DELETE", f"/repositories/{rivals.private}/cache")
     if kind.name == "deb":  # proxies.md: the proxy needs its index to know the file.
-        scene.versions(scene.private)
-    group = place.repository(kind, "-group", members=[scene.private, scene.public], partial_indexes=True)
+        rivals.versions(rivals.private)
+    group = place.group(kind, rivals.private, rivals.public, partial_indexes=True)
     relays[1].every = relays[1].status(409)
-    assert kind.download(place.admin, group, scene.name, "1.0.0").status == 502
+    assert kind.download(place.admin, group, rivals.name, "1.0.0").status == 502
     relays[1].every = relays[1].relay
-    assert scene.get(group, "1.0.0").body == scene.real
+    assert rivals.get(group, "1.0.0").body == rivals.real
 
 
 @pytest.mark.parametrize("kind", [kind for kind in FORMATS if kind.name == "npm"], ids=str)
-def test_explain_names_the_proxy_that_denies(place, kind, relays):
-    scene = Scene(place, kind, relays)
-    scene.deny_package()
-    for repo in scene.group, scene.public:
-        steps = place.admin.must("GET", f"/explain?url=/{repo}/{scene.name}")["steps"]
-        assert any("deny_upstream" in str(step) and scene.public in str(step) for step in steps), steps
+def test_explain_names_the_proxy_that_denies(place, kind, rivals):
+    rivals.deny_package()
+    for repo in rivals.group, rivals.public:
+        steps = place.admin.must("GET", f"/explain?url=/{repo}/{rivals.name}")["steps"]
+        assert any("deny_upstream" in str(step) and rivals.public in str(step) for step in steps), steps
 
 
 @pytest.mark.parametrize("kind", [kind for kind in FORMATS if kind.name == "gem"], ids=str)
-def test_the_lists_of_all_gems_lack_a_denied_name(place, kind, relays):
-    scene = Scene(place, kind, relays)
-    scene.deny_package()
-    assert b"1.0.0" in place.admin.repo("GET", f"/{scene.group}/versions").body
-    for repo in scene.group, scene.public:
+def test_the_lists_of_all_gems_lack_a_denied_name(place, kind, rivals):
+    rivals.deny_package()
+    assert b"1.0.0" in place.admin.repo("GET", f"/{rivals.group}/versions").body
+    for repo in rivals.group, rivals.public:
         assert b"1.9.0" not in place.admin.repo("GET", f"/{repo}/versions").body

@@ -7,7 +7,7 @@ from contextlib import closing
 
 import pytest
 
-from backup_site import Site, objects, spoil
+from backup_site import BackupSite, objects, spoil
 from conditions import CONDITIONS
 from drivers import FORMATS
 from oci import call, make_repo, push_blob, sha
@@ -67,7 +67,7 @@ def test_an_import_with_the_same_key_brings_a_lost_file_back(site, kind):
 
 @pytest.mark.long
 def test_a_push_does_not_skip_a_layer_that_a_check_found_damaged(make_node, tmp_path):
-    single = Site(make_node(), tmp_path / "backups")
+    single = BackupSite(make_node(), tmp_path / "backups")
     admin, path = single.admin, f"/v2/own/app/blobs/{sha(b'layer')}"
     make_repo(admin, "own")
     push_blob(admin, "own/app", b"layer")

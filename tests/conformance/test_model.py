@@ -42,7 +42,7 @@ class Member:
     fails: bool = False
 
 
-class World:
+class GroupModel:
     """The repositories, the steps that change them, and what the manual promises about them."""
 
     def __init__(self, place, kind, seed, cleanup):
@@ -55,9 +55,9 @@ class World:
         first, second = self.proxies = [self.proxy(), self.proxy()]
         name = place.repository(kind, write_policy="allow")
         self.hosted = Member(name, name)
-        members = [first.name, place.repository(kind, "-group", members=[name, second.name])]
-        self.listed = place.repository(kind, "-group", members=members, order="listed", allow_upstream=["*"])
-        self.guarded = place.repository(kind, "-group", members=members[::-1])
+        members = [first.name, place.group(kind, name, second.name)]
+        self.listed = place.group(kind, *members, order="listed", allow_upstream=["*"])
+        self.guarded = place.group(kind, *reversed(members))
 
     def proxy(self):
         relay = self.cleanup.enter_context(contextlib.closing(Relay(self.place)))
@@ -309,119 +309,119 @@ def plain(version):
     return re.sub(r"^v|-1$|-r0$", "", version)
 
 
-def listed_versions(world, group):
+def listed_versions(model, group):
     """None: there is no index."""
     try:
-        return world.kind.versions(world.admin, group, world.package) if world.kind.has_index else None
+        return model.kind.versions(model.admin, group, model.package) if model.kind.has_index else None
     except AssertionError as refusal:
-        if "<502 " in str(refusal) and any(proxy.fails for proxy in world.proxies):
+        if "<502 " in str(refusal) and any(proxy.fails for proxy in model.proxies):
             return None
         raise
 
 
-def check_download(world, group, version, listed):
+def check_download(model, group, version, listed):
     """Returns whether the model knows the one right answer."""
-    got, winner, members = world.download(group, version), world.winner(group, version), world.members(group)
-    fails = any(proxy.fails for proxy in world.proxies)
+    got, winner, members = model.download(group, version), model.winner(group, version), model.members(group)
+    fails = any(proxy.fails for proxy in model.proxies)
     if got.status == 200:
-        assert got.body in world.all_builds[version]
-        world.note_served(group, version, got.body)
-        assert version not in world.blocks and got.body not in world.blocks
-        if listed and version in listed and world.kind.index_has_digests:
-            text = digests_text(world.kind, world.admin, group, world.package, version)
+        assert got.body in model.all_builds[version]
+        model.note_served(group, version, got.body)
+        assert version not in model.blocks and got.body not in model.blocks
+        if listed and version in listed and model.kind.index_has_digests:
+            text = digests_text(model.kind, model.admin, group, model.package, version)
             assert has_digest(text, got.body) or (fails and b"the member '" in text), (got, text)
-    if fails or world.hides_a_block(group, version) or world.owner_may_have_copy(group, version):
+    if fails or model.hides_a_block(group, version) or model.owner_may_have_copy(group, version):
         return False
     if winner:
         served = [m.name for m in members if m.builds.get(version) == got.body]
         assert served == [winner.name], got
-    elif world.has_own_url(group, version):
-        assert got.body == world.hosted.builds[version], got
+    elif model.has_own_url(group, version):
+        assert got.body == model.hosted.builds[version], got
     elif any(version in member.removed for member in members):
         assert got.status in (200, 403, 404), got  # a stored copy answers if no other member has the file
         assert got.body not in [member.builds.get(version) for member in members]
     else:
         assert got.status in (403, 404), got
-    return bool(winner) or not world.owner_has_lost(group, version)
+    return bool(winner) or not model.owner_has_lost(group, version)
 
 
-def check_index(world, group, version, listed):
-    winner = world.winner(group, version)
-    if world.kind.name == "conda":  # all records of a package come from one member
-        first = next((member for member in world.members(group) if member.builds), None)
+def check_index(model, group, version, listed):
+    winner = model.winner(group, version)
+    if model.kind.name == "conda":  # all records of a package come from one member
+        first = next((member for member in model.members(group) if member.builds), None)
         winner = winner if winner is first else None
-    if winner or not (world.may_recall(group, version) or world.may_list_blocked_image(group, version)):
+    if winner or not (model.may_recall(group, version) or model.may_list_blocked_image(group, version)):
         assert (version in listed) == bool(winner), "index"
 
 
-def check_explanation(world, group, version):
-    spelled = world.kind.blocked(world.package, version)["versions"]
-    separator = {"conan": "#", "docker": ":"}.get(world.kind.name, "@")
-    query = urlencode({"repository": group, "package": world.package + separator + spelled})
-    steps = world.admin.must("GET", f"/explain?{query}")["steps"]
+def check_explanation(model, group, version):
+    spelled = model.kind.blocked(model.package, version)["versions"]
+    separator = {"conan": "#", "docker": ":"}.get(model.kind.name, "@")
+    query = urlencode({"repository": group, "package": model.package + separator + spelled})
+    steps = model.admin.must("GET", f"/explain?{query}")["steps"]
     refusing = {s.get("repository") for s in steps if (s["step"], s["verdict"]) == ("policy", "refused")}
-    for member in world.holders(group, version)[:1]:
-        assert (member.name in refusing) == world.refuses(member, version), ("explain", member.name, steps)
+    for member in model.holders(group, version)[:1]:
+        assert (member.name in refusing) == model.refuses(member, version), ("explain", member.name, steps)
 
 
-def check_page(world, group, version, page):
-    winner = world.winner(group, version)
+def check_page(model, group, version, page):
+    winner = model.winner(group, version)
     shown = [item for item in (page or {}).get("versions", ()) if plain(item["version"]) == version]
-    dropped = [m for m in world.members(group) if version in m.removed and version not in m.builds]
-    if any(world.kind.name != "npm" or not member.builds for member in dropped):
+    dropped = [m for m in model.members(group) if version in m.removed and version not in m.builds]
+    if any(model.kind.name != "npm" or not member.builds for member in dropped):
         return  # api-usage.md: a page shows stored copies, and reads upstream's index only in npm
-    if any(m.cools and version in m.had - m.builds.keys() for m in world.members(group)):
+    if any(m.cools and version in m.had - m.builds.keys() for m in model.members(group)):
         return  # It also shows the versions whose downloads the cooldown has rejected.
     if winner:
         assert [(i.get("repository", page["repository"]), i.get("blocked")) for i in shown] == [
             (winner.name, None)
         ], ("page", page)
-    elif world.holders(group, version) and not dropped:
-        others = [member.name for member in world.passed_over(group)]
-        owner, *rivals = world.holders(group, version)
-        if world.kind.name != "npm" and world.is_young(owner, version):  # it may not be known
+    elif model.holders(group, version) and not dropped:
+        others = [member.name for member in model.passed_over(group)]
+        owner, *rivals = model.holders(group, version)
+        if model.kind.name != "npm" and model.is_young(owner, version):  # it may not be known
             others += [member.name for member in rivals]
         shown = [item for item in shown if item.get("repository", page["repository"]) not in others]
         assert all("blocked" in item for item in shown), f"page: {shown}"
 
 
-def check_latest(world, group):
-    query = urlencode({"q": world.kind.word(world.package), "repo": group})
+def check_latest(model, group):
+    query = urlencode({"q": model.kind.word(model.package), "repo": group})
     for path in (f"/repositories/{group}/packages", f"/search/packages?{query}"):
-        items = world.admin.must("GET", path)["items"]
+        items = model.admin.must("GET", path)["items"]
         assert len(items) <= 1, items
         latest = plain(items[0].get("latest", "")) if items else ""
-        served = [version for version in VERSIONS if world.winner(group, version)]
-        copies = [v for member in world.members(group) for v in member.removed if v not in world.blocks]
-        copies += [v for m in world.passed_over(group) for v in (*m.builds, *m.removed)]
-        copies += [v for m in world.members(group) for v in m.builds if not world.refuses(m, v)]
+        served = [version for version in VERSIONS if model.winner(group, version)]
+        copies = [v for member in model.members(group) for v in member.removed if v not in model.blocks]
+        copies += [v for m in model.passed_over(group) for v in (*m.builds, *m.removed)]
+        copies += [v for m in model.members(group) for v in m.builds if not model.refuses(m, v)]
         assert latest in ("", *served, *copies), (path, items)
-        if served and world.kind.orders_versions:
+        if served and model.kind.orders_versions:
             assert latest >= served[-1], (path, items)
 
 
-def check(world, group):
-    listed, certain = listed_versions(world, group), []
+def check(model, group):
+    listed, certain = listed_versions(model, group), []
     for version in VERSIONS:
         print("  download", group, version)
-        if check_download(world, group, version, listed):
+        if check_download(model, group, version, listed):
             certain.append(version)
-    if not world.kind.has_versions or not certain:
+    if not model.kind.has_versions or not certain:
         return
     # Some indexes learn only from a download how old a file is, or that a blocked copy is outdated.
-    if world.kind.dated_by == "header" or any(isinstance(key, bytes) for key in world.blocks):
-        listed = listed_versions(world, group)
-    for proxy in world.proxies if len(world.place.nodes) > 1 else ():
-        world.settle(proxy)
-    page = world.page(group)
+    if model.kind.dated_by == "header" or any(isinstance(key, bytes) for key in model.blocks):
+        listed = listed_versions(model, group)
+    for proxy in model.proxies if len(model.place.nodes) > 1 else ():
+        model.settle(proxy)
+    page = model.page(group)
     for version in certain:
         print("  compare", group, version)
-        check_index(world, group, version, listed)
-        check_explanation(world, group, version)
-        if world.kind.proxy_has_versions:
-            check_page(world, group, version, page)
+        check_index(model, group, version, listed)
+        check_explanation(model, group, version)
+        if model.kind.proxy_has_versions:
+            check_page(model, group, version, page)
     if len(certain) == len(VERSIONS):
-        check_latest(world, group)
+        check_latest(model, group)
 
 
 @pytest.mark.costly
@@ -429,12 +429,12 @@ def check(world, group):
 @pytest.mark.parametrize(("place", "seed"), RUNS, indirect=["place"], scope="module")
 def test_all_answers_about_a_version_agree(place, kind, seed):
     with contextlib.ExitStack() as cleanup:
-        world = World(place, kind, seed, cleanup)
-        for group in (world.listed, world.guarded):
-            print("group", group, [member.name for member in world.members(group)])
-        for number, (step, member, version) in enumerate(world.steps(rounds=2 if seed else 1)):
+        model = GroupModel(place, kind, seed, cleanup)
+        for group in (model.listed, model.guarded):
+            print("group", group, [member.name for member in model.members(group)])
+        for number, (step, member, version) in enumerate(model.steps(rounds=2 if seed else 1)):
             print(step.__name__, member.name, version)
             if kind.name == "pakx" and number % 8 == 0:
-                world.change_user()
+                model.change_user()
             step(member, version)
-            check(world, world.guarded if number % 3 == 2 else world.listed)
+            check(model, model.guarded if number % 3 == 2 else model.listed)

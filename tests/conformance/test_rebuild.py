@@ -9,15 +9,12 @@ import io
 import json
 import os
 import re
-import sqlite3
 import zipfile
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
 
 import pytest
 
 from backups import wait_job
-from command_line import Cli
 from compat_releases import RELEASES
 from deb_kit import Apt, small_deb, source_package
 from deb_kit import packages as deb_packages
@@ -29,6 +26,7 @@ from pantera import PASSWORD, Cluster, Node, import_file, wait_until
 from places import Place
 from pydist import Tools, index, wheel
 from pypi_kit import form
+from replicas import select
 
 every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
 KINDS = {kind.name: kind for kind in FORMATS}
@@ -55,7 +53,7 @@ every_harm = pytest.mark.parametrize("harm", [damage, pytest.param(lose, marks=p
                                      ids=lambda f: f.__name__)
 
 
-class Site(Place):
+class DamageablePlace(Place):
     """Nodes whose objects a test can reach."""
 
     def __init__(self, nodes, folder):
@@ -67,8 +65,7 @@ class Site(Place):
         query = ("SELECT DISTINCT b.key FROM artifact a JOIN blob b ON b.id = a.blob_id "
                  "JOIN repository r ON r.id = a.repo_id WHERE r.name = ? AND a.path LIKE ? "
                  "AND (a.doc IS NULL) = ? AND a.path NOT LIKE '%/_blobs/%'")
-        with closing(sqlite3.connect(f"file:{self.nodes[0].data}/replica.db?mode=ro", uri=True)) as db:
-            keys = [key for key, in db.execute(query, (repo, like, hidden))]
+        keys = [key for key, in select(self.nodes[0], query, repo, like, hidden)]
         store = self.nodes[0].config.get("storage", {}).get("path") or self.store()
         return [os.path.join(store, key) for key in keys]
 
@@ -97,23 +94,12 @@ class Site(Place):
         assert not {"missing", "damaged"} & set(again), again
         return {(n["repository"], n["package"]): n["note"] for n in progress.get("notes", ())}
 
-    def filled(self, kind, packages, **keys):
-        repo = self.repository(kind, **keys)
-        for package in packages:
-            for version in VERSIONS:
-                self.publish(kind, repo, package, version)
-        return repo
-
-    def publish(self, kind, repo, package, version):
-        response = kind.publish(self.admin, repo, package, version)
-        assert response.status < 300, response
-
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
     folder = tmp_path_factory.mktemp("rebuild")
     node = Node(str(folder / "node")).start()
-    yield Site([node], folder)
+    yield DamageablePlace([node], folder)
     assert node.stop() == 0
 
 
@@ -156,7 +142,7 @@ def seen(site, kind, repo):
 
 def repair_of_all_formats(site, harm):
     """{format: (before, after, objects)}. Half of the repositories are read-only, the others are full."""
-    repos = {kind: site.filled(kind, packages_of(kind)) for kind in FORMATS}
+    repos = {kind: site.filled(kind, packages_of(kind), VERSIONS) for kind in FORMATS}
     before = {kind: seen(site, kind, repo) for kind, repo in repos.items()}
     for number, (kind, repo) in enumerate(repos.items()):
         if (number + (harm is lose)) % 2:
@@ -191,7 +177,7 @@ def test_repair_rebuilds_every_index(repaired, kind):
 
 def change_over_lost_indexes(site, kind, harm):
     package, other = packages_of(kind)
-    repo = site.filled(kind, [package, other])
+    repo = site.filled(kind, [package, other], VERSIONS)
     site.harm(harm, repo)
     # With the usual content, the new index could share an object that an earlier case has damaged.
     assert kind.publish(site.admin, repo, package, "1.2.0", repo).status < 300
@@ -215,7 +201,7 @@ def test_rebuilds_in_a_cluster(tmp_path):
     """Each request goes to the next node."""
     cluster = Cluster(tmp_path / "cluster").start()
     try:
-        site = Site(cluster.nodes, tmp_path)
+        site = DamageablePlace(cluster.nodes, tmp_path)
         for harm in lose, damage:
             for kind, result in repair_of_all_formats(site, harm).items():
                 assert_the_same(kind, *result)
@@ -233,7 +219,7 @@ def test_rebuilds_in_a_cluster(tmp_path):
     if kind.name not in WITHOUT_INDEX and not (harm is damage and kind.name in ("helm", "rpm"))])
 def test_a_client_learns_what_to_do(site, kind, harm):
     """Reading rebuilds nothing, because a backup may still have the yanks."""
-    repo = site.filled(kind, kind.packages[:1])
+    repo = site.filled(kind, kind.packages[:1], VERSIONS)
     site.harm(harm, repo)
     paths = {"deb": "dists/stable/main/binary-amd64/Packages.gz", "rpm": "repodata/repomd.xml",
              "conda": "noarch/repodata.json"}
@@ -247,26 +233,26 @@ def test_a_client_learns_what_to_do(site, kind, harm):
 @pytest.mark.parametrize("name", ["npm", "cargo", "helm"])
 def test_a_proxy_fetches_a_lost_index_again(site, name, harm):
     kind = KINDS[name]
-    proxy = site.proxy(kind, site.filled(kind, ["lib"]))
+    proxy = site.proxy(kind, site.filled(kind, ["lib"], VERSIONS))
     assert kind.versions(site.admin, proxy, "lib") == set(VERSIONS)
     assert site.harm(harm, proxy)
     site.repair()
     assert kind.versions(site.admin, proxy, "lib") == set(VERSIONS)
 
 
-def test_the_report_names_a_package_that_may_have_lost_a_yank(site, tmp_path):
+def test_the_report_names_a_package_that_may_have_lost_a_yank(site):
     site.repair()
-    repo = site.filled(KINDS["pypi"], ["lib"])
+    repo = site.filled(KINDS["pypi"], ["lib"], VERSIONS)
     site.admin.must("POST", f"/pypi/{repo}/lib/1.0.0/yank", {})
     site.harm(lose, repo)
-    cli = Cli(tmp_path / "home", f"http://127.0.0.1:{site.nodes[0].api_port}").login()
+    cli = site.cli
     cli("check", "--repair")
     assert re.search(rf"{repo}/lib: the following data.*could not be recovered.*yanks", cli.err), cli.err
 
 
 def test_a_change_that_rebuilds_is_reported_by_the_next_repair(site):
     kind = KINDS["cargo"]
-    repo = site.filled(kind, ["lib"])
+    repo = site.filled(kind, ["lib"], VERSIONS)
     site.harm(lose, repo)
     site.publish(kind, repo, "lib", "1.2.0")
     assert re.search(rf"repository '{repo}' was rebuilt.*yanks", site.nodes[0].log().decode())
@@ -338,7 +324,7 @@ def relisted(tmp_path_factory):
     """A node of its own, because other tests share objects with equal bytes."""
     folder = tmp_path_factory.mktemp("relist")
     node = Node(str(folder / "node")).start()
-    site = Site([node], folder)
+    site = DamageablePlace([node], folder)
     meanwhile = late_objects_of_all_formats(site)
     assert "the index entry of" in str(site.check())
     for repo, _ in meanwhile.values():
@@ -366,10 +352,10 @@ def test_a_repair_names_the_versions_that_an_old_release_left_out(tmp_path):
     node = Node(str(tmp_path / "node"))
     node.program = next(release for release in RELEASES if release.version == "0.5.0").program
     try:
-        meanwhile = late_objects_of_all_formats(Site([node.start()], tmp_path))
+        meanwhile = late_objects_of_all_formats(DamageablePlace([node.start()], tmp_path))
         node.stop()
         node.program = None
-        site = Site([node.start()], tmp_path)
+        site = DamageablePlace([node.start()], tmp_path)
         for kind, (repo, _) in meanwhile.items():
             if kind.name in WITHOUT_INDEX | {"huggingface"}:
                 site.admin.must("DELETE", f"/repositories/{repo}")
@@ -389,7 +375,7 @@ def test_a_repair_names_the_versions_that_an_old_release_left_out(tmp_path):
 
 def test_listing_a_late_version_keeps_later_changes(site):
     kind = KINDS["pypi"]
-    repo = site.filled(kind, ["late"])
+    repo = site.filled(kind, ["late"], VERSIONS)
     site.publish(kind, repo, "late", "1.2.0")
     (back,), (gone,) = (site.objects(repo, f"late/{version}/%", hidden=False) for version in VERSIONS)
     os.rename(back, f"{back}.late")
@@ -409,7 +395,7 @@ def test_listing_a_late_version_keeps_later_changes(site):
 
 def test_a_package_whose_files_and_index_are_lost_can_be_deleted(site):
     for name in "npm", "pypi", "cargo":
-        repo = site.filled(KINDS[name], ["all-lost"])
+        repo = site.filled(KINDS[name], ["all-lost"], VERSIONS)
         site.harm(lose, repo, hidden=False)
         site.harm(lose, repo)
         site.admin.must("DELETE", f"/repositories/{repo}/packages", {"path": "all-lost"})
@@ -420,7 +406,7 @@ def test_a_package_whose_files_and_index_are_lost_can_be_deleted(site):
 
 def test_a_lost_file_of_a_model_comes_back_with_an_import(site):
     kind, package = KINDS["huggingface"], "acme/lost"
-    repo, data = site.filled(kind, [package]), kind.archive(site.admin, package, "1.0.0")
+    repo, data = site.filled(kind, [package], VERSIONS), kind.archive(site.admin, package, "1.0.0")
     assert site.harm(lose, repo, kind.file(package, "1.0.0"), hidden=False)
     assert kind.publish_file(site.admin, repo, package, "1.0.0", data).status < 300
     assert kind.download(site.admin, repo, package, "1.0.0").body == data
@@ -453,7 +439,7 @@ def test_deb_packages_stay_in_their_suites(site, tmp_path):
     for like in (".suites/state.json", ".suites/shards/%", ".packages/%")])
 def test_a_single_part_of_a_suite_is_lost(site, name, like):
     kind = KINDS[name]
-    repo = site.filled(kind, kind.packages[:2])
+    repo = site.filled(kind, kind.packages[:2], VERSIONS)
     assert site.harm(lose, repo, like)
     site.publish(kind, repo, kind.packages[0], "1.2.0")
     assert kind.versions(site.admin, repo, kind.packages[0]) == {*VERSIONS, "1.2.0"}
@@ -468,7 +454,7 @@ def test_a_single_part_of_a_suite_is_lost(site, name, like):
 @pytest.mark.long
 def test_the_log_says_why_an_index_broke_off(site):
     kind, node = KINDS["deb"], site.nodes[0]
-    repo = site.filled(kind, kind.packages[:1])
+    repo = site.filled(kind, kind.packages[:1], VERSIONS)
     assert site.harm(lose, repo, ".suites/shards/%")
     path = f"/{repo}/dists/stable/main/binary-amd64/Packages.gz"
     with pytest.raises(http.client.IncompleteRead):
@@ -493,7 +479,7 @@ def test_a_deb_package_without_a_mark_is_never_promoted(site, suites, found):
 
 def test_a_suite_without_packages_stays(site):
     kind = KINDS["deb"]
-    repo = site.filled(kind, ["lib"])
+    repo = site.filled(kind, ["lib"], VERSIONS)
     assert site.admin.repo("PUT", f"/{repo}/?suite=old", small_deb("gone", "1")).status == 201
     assert kind.delete(site.admin, repo, "gone", "1").status < 300
     assert site.harm(lose, repo, "dists/%")
@@ -548,7 +534,7 @@ def test_smaller_documents(site):
         b"<artifactId>it-plugin</artifactId></plugin></plugins></metadata>")
     paths.append(f"/{maven}/org/a/maven-metadata.xml")
 
-    conan = site.filled(KINDS["conan"], ["lib/1/_/_"])
+    conan = site.filled(KINDS["conan"], ["lib/1/_/_"], VERSIONS)
     revision = f"/{conan}/v2/conans/lib/1/_/_/revisions/1.0.0"
     put(f"{revision}/packages/abc/revisions/def/files/conaninfo.txt", b"[settings]\nos=Linux\n")
     put(f"{revision}/packages/abc/revisions/def/files/conanmanifest.txt", b"1\n")
@@ -561,10 +547,10 @@ def test_smaller_documents(site):
     put(f"/{pypi}/", body, "POST", headers)
     paths.append(f"/{pypi}/lib/1.0/{os.path.basename(f.name)}.metadata")
 
-    go = site.filled(KINDS["go"], ["example.com/derived"])
+    go = site.filled(KINDS["go"], ["example.com/derived"], VERSIONS)
     paths.append(f"/{go}/example.com/derived/@v/v1.0.0.mod")
 
-    hexpm = site.filled(KINDS["hexpm"], ["lib"])
+    hexpm = site.filled(KINDS["hexpm"], ["lib"], VERSIONS)
     put(f"/{hexpm}/api/packages/lib/releases/1.0.0/docs", b"docs", "POST")
 
     before = [admin.repo("GET", path) for path in paths]
@@ -579,7 +565,7 @@ def test_smaller_documents(site):
 
 
 def test_a_quarantine_stays(site):
-    repo = site.filled(KINDS["pypi"], ["lib"])
+    repo = site.filled(KINDS["pypi"], ["lib"], VERSIONS)
     site.admin.must("PUT", f"/pypi/{repo}/lib/status", {"status": "quarantined"})
     site.harm(lose, repo)
     site.repair()

@@ -31,17 +31,14 @@ def no_policy_stays(site):
         site.admin.must("DELETE", f"/blocks/{block['id']}")
 
 
-class Scene:
+class CachedPackage:
     """A hosted repository with some versions, a proxy that has cached them, and a group of that proxy."""
 
     def __init__(self, site, kind, versions, **proxy_keys):
         self.admin, self.kind, self.spelling = site.admin, kind, kind.examples.spelling
-        self.hosted = site.repository(kind)
-        for version in versions:
-            published = kind.publish(self.admin, self.hosted, self.spelling.package, version)
-            assert published.status < 300, published
+        self.hosted = site.filled(kind, [self.spelling.package], versions)
         self.proxy = site.proxy(kind, self.hosted, **proxy_keys)
-        self.group = site.repository(kind, "-group", members=[self.proxy])
+        self.group = site.group(kind, self.proxy)
         self.repos = (self.hosted, self.proxy, self.group)
         if not kind.index_by_name:  # a proxy learns the suite, and so its packages, from a client's request
             self.listed(self.proxy)
@@ -97,44 +94,44 @@ def test_every_format_has_its_spellings():
 @every_format
 def test_another_spelling_gets_the_same_verdict(site, kind):
     s = kind.examples.spelling
-    scene = Scene(site, kind, (s.version, s.other[0]))
-    before = {repo: scene.listed(repo) for repo in scene.repos if kind.has_index}
-    for repo in scene.repos:
-        assert scene.download(repo, s.version) == 200
-        assert not scene.explained(repo, s.written)
+    cached = CachedPackage(site, kind, (s.version, s.other[0]))
+    before = {repo: cached.listed(repo) for repo in cached.repos if kind.has_index}
+    for repo in cached.repos:
+        assert cached.download(repo, s.version) == 200
+        assert not cached.explained(repo, s.written)
 
-    block = scene.block(s.written)
+    block = cached.block(s.written)
     assert block["matches"] == 1 and "problem" not in block, block
-    for repo in scene.repos:
-        assert (scene.download(repo, s.version), scene.download(repo, s.other[0])) == (403, 200), repo
-        assert "INC-4711" in scene.explained(repo, s.written), repo
+    for repo in cached.repos:
+        assert (cached.download(repo, s.version), cached.download(repo, s.other[0])) == (403, 200), repo
+        assert "INC-4711" in cached.explained(repo, s.written), repo
         if kind.has_index and kind.index_is_filtered:
-            assert len(before[repo] - scene.listed(repo)) == 1, repo
-        if scene.has_pages(repo):
-            assert "INC-4711" in scene.explained(repo, s.name), repo
-            assert [v["blocked"]["reason"] for v in scene.page(repo, s.name) if "blocked" in v] == [
+            assert len(before[repo] - cached.listed(repo)) == 1, repo
+        if cached.has_pages(repo):
+            assert "INC-4711" in cached.explained(repo, s.name), repo
+            assert [v["blocked"]["reason"] for v in cached.page(repo, s.name) if "blocked" in v] == [
                 "INC-4711"
             ]
-            assert ["blocked" in v for v in scene.page(repo, s.written)] == [True], repo
+            assert ["blocked" in v for v in cached.page(repo, s.written)] == [True], repo
 
 
 @pytest.mark.parametrize("kind", [k for k in FORMATS if k.examples.spelling.ranges], ids=str)
 def test_ranges_are_read_in_the_notation_of_the_client(site, kind):
     s = kind.examples.spelling
     versions = (*PLAIN[:2], "1.20.0" if kind.name == "go" else PLAIN[2])  # Go's v2 is another module
-    scene = Scene(site, kind, (versions[2], *versions[:2]))
+    cached = CachedPackage(site, kind, (versions[2], *versions[:2]))
     for text in s.ranges:
-        block = scene.block(s.name, versions=text)
-        for repo in scene.repos:
-            assert [scene.download(repo, v) for v in versions] == [403, 403, 200], (repo, text, block)
-            assert ["blocked" in v for v in scene.page(repo, s.name)][-3:] == [False, True, True], (
+        block = cached.block(s.name, versions=text)
+        for repo in cached.repos:
+            assert [cached.download(repo, v) for v in versions] == [403, 403, 200], (repo, text, block)
+            assert ["blocked" in v for v in cached.page(repo, s.name)][-3:] == [False, True, True], (
                 repo,
                 text,
             )
         assert block["matches"] >= 2, block
         site.admin.must("DELETE", f"/blocks/{block['id']}")
     (item,) = [
-        i for i in site.admin.must("GET", f"/repositories/{scene.hosted}/packages")["items"] if "latest" in i
+        i for i in site.admin.must("GET", f"/repositories/{cached.hosted}/packages")["items"] if "latest" in i
     ]
     assert versions[2] in item["latest"], "the latest version is the highest, not the last upload"
 
@@ -144,31 +141,31 @@ def test_ranges_are_read_in_the_notation_of_the_client(site, kind):
 @pytest.mark.parametrize("how", ["unblock", pytest.param("exempt", marks=pytest.mark.long)])
 def test_decisions_read_the_same_spellings(site, kind, how):
     s = kind.examples.spelling
-    scene = Scene(site, kind, (s.version, s.other[0]), cooldown={"enabled": True})
-    assert scene.download(scene.group, s.version) == 403
-    held = f"/cooldown/blocked?search={scene.proxy}&size=100"
+    cached = CachedPackage(site, kind, (s.version, s.other[0]), cooldown={"enabled": True})
+    assert cached.download(cached.group, s.version) == 403
+    held = f"/cooldown/blocked?search={cached.proxy}&size=100"
     wait_until(
         "the held versions",
-        lambda: sum(item["repo"] == scene.proxy for item in site.admin.must("GET", held)["items"]) >= 2,
+        lambda: sum(item["repo"] == cached.proxy for item in site.admin.must("GET", held)["items"]) >= 2,
     )
-    assert "is blocked" in scene.explained(scene.group, s.written)
+    assert "is blocked" in cached.explained(cached.group, s.written)
 
     if how == "unblock":
-        site.admin.must("POST", f"/repositories/{scene.proxy}/cooldown/unblock", {"artifact": s.written})
+        site.admin.must("POST", f"/repositories/{cached.proxy}/cooldown/unblock", {"artifact": s.written})
     else:
         site.admin.must(
-            "POST", "/cooldown/exemptions", {"repo": scene.proxy, "package": s.written, "reason": "ok"}
+            "POST", "/cooldown/exemptions", {"repo": cached.proxy, "package": s.written, "reason": "ok"}
         )
-    scene.cache([s.version])
-    for repo in (scene.proxy, scene.group):
-        assert (scene.download(repo, s.version), scene.download(repo, s.other[0])) == (200, 403), repo
-        assert not scene.explained(repo, s.written), repo
-        assert ["blocked" in v for v in scene.page(repo, s.written)] == [False], repo
+    cached.cache([s.version])
+    for repo in (cached.proxy, cached.group):
+        assert (cached.download(repo, s.version), cached.download(repo, s.other[0])) == (200, 403), repo
+        assert not cached.explained(repo, s.written), repo
+        assert ["blocked" in v for v in cached.page(repo, s.written)] == [False], repo
 
 
 def test_a_conan_block_without_a_user_holds_for_every_reference(site):
     (kind,) = [k for k in FORMATS if k.name == "conan"]
-    scene = Scene(site, kind, ("0cca8b2c",))
+    cached = CachedPackage(site, kind, ("0cca8b2c",))
     for text, status in (
         ("lib/1.1", 200),
         ("lib/[>1.0]", 200),
@@ -176,11 +173,11 @@ def test_a_conan_block_without_a_user_holds_for_every_reference(site):
         ("lib/1", 403),
         ("lib", 403),
     ):
-        block = scene.block(text)
+        block = cached.block(text)
         assert block["matches"] == (status == 403), block
-        for repo in scene.repos:
-            assert scene.download(repo, "0cca8b2c") == status, (repo, text)
-            assert bool(scene.explained(repo, "lib/1.0@acme/stable")) == (status == 403), (repo, text)
+        for repo in cached.repos:
+            assert cached.download(repo, "0cca8b2c") == status, (repo, text)
+            assert bool(cached.explained(repo, "lib/1.0@acme/stable")) == (status == 403), (repo, text)
         site.admin.must("DELETE", f"/blocks/{block['id']}")
 
 
@@ -194,9 +191,9 @@ def test_a_block_counts_an_rpm_in_a_folder(site):
     wait_until("the match", lambda: site.admin.must("GET", f"/blocks/{block['id']}")["matches"] == 1)
 
 
-def block_bodies(scene, page, version):
+def block_bodies(cached, page, version):
     """The ways to block a version that its page offers or shows."""
-    named = {"format": scene.kind.name, "package": page["title"]}
+    named = {"format": cached.kind.name, "package": page["title"]}
     yield {**named, "versions": version.get("digest", version["version"])}
     for file in version.get("files", ()):
         if not file["name"].startswith("."):  # the server's own record of a commit
@@ -209,20 +206,20 @@ def block_bodies(scene, page, version):
 @pytest.mark.parametrize("place", ["one node"], indirect=True)
 def test_pages_and_explanations_agree_with_downloads(site, kind, where):
     s = kind.examples.spelling
-    scene = Scene(site, kind, (s.version, s.other[0]))
-    repo = getattr(scene, where) if scene.has_pages(getattr(scene, where)) else scene.hosted
-    url = f"/repositories/{repo}/packages/{quote(scene.named(repo, s.written))}"
+    cached = CachedPackage(site, kind, (s.version, s.other[0]))
+    repo = getattr(cached, where) if cached.has_pages(getattr(cached, where)) else cached.hosted
+    url = f"/repositories/{repo}/packages/{quote(cached.named(repo, s.written))}"
     page = site.admin.must("GET", url)
-    bodies = list(block_bodies(scene, page, page["versions"][0]))
-    if repo == scene.proxy:
+    bodies = list(block_bodies(cached, page, page["versions"][0]))
+    if repo == cached.proxy:
         bodies.append({"upstream": "http://127.0.0.1"})
     for body in bodies:
         block = site.admin.must("POST", "/blocks", {**body, "reason": "INC-4711"})
-        is_refused = scene.download(repo, s.version) == 403
+        is_refused = cached.download(repo, s.version) == 403
         (version,) = site.admin.must("GET", url)["versions"]
         assert is_refused or "digest" in body, body
         assert is_refused == ("blocked" in version), body
         assert "blocked" in version or "blockedFiles" in version, body
-        assert "INC-4711" in scene.explained(repo, s.written), body
+        assert "INC-4711" in cached.explained(repo, s.written), body
         site.admin.must("DELETE", f"/blocks/{block['id']}")
     assert not {"blocked", "blockedFiles"} & set(site.admin.must("GET", url)["versions"][0])

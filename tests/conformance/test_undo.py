@@ -33,7 +33,9 @@ def comparable(index):
         return text
 
 
-class Site:
+class WatchedRepository:
+    """Three versions of a package, and what clients and pages showed of them `before` a deletion."""
+
     def __init__(self, place, kind, **keys):
         self.place, self.kind, self.admin, self.package = place, kind, place.admin, kind.packages[0]
         self.repo = place.repository(kind, **keys)
@@ -44,8 +46,7 @@ class Site:
         self.before = self.seen()
 
     def publish(self, version, content="x"):
-        response = self.kind.publish(self.admin, self.repo, self.package, version, f"{content} {version}")
-        assert response.status < 300
+        self.place.publish(self.kind, self.repo, self.package, version, f"{content} {version}")
 
     def download(self, version):
         response = self.kind.download(self.admin, self.repo, self.package, version)
@@ -88,99 +89,99 @@ class Site:
 @every_format
 @pytest.mark.parametrize("version", VERSIONS)
 def test_a_version(place, kind, version):
-    site = Site(place, kind)
-    site.delete_version(version)
-    site.expect_undo()
+    watched = WatchedRepository(place, kind)
+    watched.delete_version(version)
+    watched.expect_undo()
 
 
 @every_format
 def test_a_file(place, kind):
-    site = Site(place, kind)
-    assert kind.delete(site.admin, site.repo, site.package, "1.1.0").status < 300
-    site.expect_undo()
+    watched = WatchedRepository(place, kind)
+    assert kind.delete(watched.admin, watched.repo, watched.package, "1.1.0").status < 300
+    watched.expect_undo()
 
 
 @every_format
 def test_a_top_folder(place, kind):
-    site = Site(place, kind)
-    path = site.package if kind.name == "docker" else kind.file(site.package, "1.0.0")
-    site.admin.must("DELETE", f"{site.api}/packages", {"path": path.split("/")[0]})
-    site.expect_undo()
+    watched = WatchedRepository(place, kind)
+    path = watched.package if kind.name == "docker" else kind.file(watched.package, "1.0.0")
+    watched.admin.must("DELETE", f"{watched.api}/packages", {"path": path.split("/")[0]})
+    watched.expect_undo()
 
 
 @pytest.mark.parametrize(("kind", "path_of"), client_deletions())
 def test_a_clients_request(place, kind, path_of):
-    site = Site(place, kind)
-    assert site.admin.repo("DELETE", path_of(site.admin, site.repo)).status < 300
-    site.expect_undo()
+    watched = WatchedRepository(place, kind)
+    assert watched.admin.repo("DELETE", path_of(watched.admin, watched.repo)).status < 300
+    watched.expect_undo()
 
 
 @pytest.mark.parametrize("kind", [kind for kind in FORMATS if kind.has_versions], ids=str)
 def test_a_retention_run(place, kind):
-    site = Site(place, kind, retention=[{"keep_versions": 1}])
+    watched = WatchedRepository(place, kind, retention=[{"keep_versions": 1}])
     place.run_retention()
-    site.admin.must("PATCH", site.api, {"repo": {"retention": None}})
-    assert site.deletions.get(site.deletions.only())["reason"] == "retention"
-    site.expect_undo()
+    place.configure(watched.repo, retention=None)
+    assert watched.deletions.get(watched.deletions.only())["reason"] == "retention"
+    watched.expect_undo()
 
 
 @every_format
 def test_a_repository(place, kind):
-    site = Site(place, kind)
-    size = site.deletions.sizes()
-    site.admin.must("DELETE", site.api)
-    deletion = site.deletions.of_repository()
-    assert site.download("1.0.0") is None
-    site.deletions.undo(deletion)
-    assert (site.seen(), site.deletions.sizes()) == (site.before, size)
-    site.publish("1.3.0")
+    watched = WatchedRepository(place, kind)
+    size = watched.deletions.sizes()
+    watched.admin.must("DELETE", watched.api)
+    deletion = watched.deletions.of_repository()
+    assert watched.download("1.0.0") is None
+    watched.deletions.undo(deletion)
+    assert (watched.seen(), watched.deletions.sizes()) == (watched.before, size)
+    watched.publish("1.3.0")
 
 
 @every_format
 def test_an_undo_leaves_other_deletions_alone(place, kind):
-    site = Site(place, kind)
-    site.delete_version("1.2.0")
-    site.before = site.seen()
-    withdrawal = site.deletions.only()
-    site.delete_version("1.0.0")
-    site.deletions.undo(site.deletions.kept()[0])
-    assert site.seen() == site.before
-    assert site.deletions.kept() == [withdrawal]
+    watched = WatchedRepository(place, kind)
+    watched.delete_version("1.2.0")
+    watched.before = watched.seen()
+    withdrawal = watched.deletions.only()
+    watched.delete_version("1.0.0")
+    watched.deletions.undo(watched.deletions.kept()[0])
+    assert watched.seen() == watched.before
+    assert watched.deletions.kept() == [withdrawal]
 
 
 @every_format
 def test_a_repeated_undo_revives_nothing(place, kind):
-    site = Site(place, kind)
-    site.delete_version("1.0.0")
-    first = site.deletions.only()
-    site.deletions.undo(first)
-    site.delete_version("1.0.0")
-    assert any("deleted again" in item.get("reason", "") for item in site.deletions.undo(first))
-    assert site.download("1.0.0") is None
+    watched = WatchedRepository(place, kind)
+    watched.delete_version("1.0.0")
+    first = watched.deletions.only()
+    watched.deletions.undo(first)
+    watched.delete_version("1.0.0")
+    assert any("deleted again" in item.get("reason", "") for item in watched.deletions.undo(first))
+    assert watched.download("1.0.0") is None
 
 
 @pytest.mark.parametrize("kind", [kind for kind in FORMATS if kind.name != "huggingface"], ids=str)
 def test_an_undo_replaces_nothing_newer(place, kind):
     """Other content would be another commit in huggingface."""
-    site = Site(place, kind)
-    site.delete_version("1.1.0")
-    site.publish("1.1.0", "other")
-    newer = site.seen()
-    assert newer["files"][1] not in (None, site.before["files"][1])
-    (outcome,) = site.deletions.undo(site.deletions.only())
+    watched = WatchedRepository(place, kind)
+    watched.delete_version("1.1.0")
+    watched.publish("1.1.0", "other")
+    newer = watched.seen()
+    assert newer["files"][1] not in (None, watched.before["files"][1])
+    (outcome,) = watched.deletions.undo(watched.deletions.only())
     assert outcome["skipped"] and "published again" in outcome["reason"]
-    assert site.seen() == newer
+    assert watched.seen() == newer
 
 
 @every_format
 def test_a_purge_leaves_nothing(place, kind):
-    site = Site(place, kind)
-    site.delete_version("1.1.0")
-    deletion, remaining = site.deletions.only(), site.seen()
-    assert site.deletions.sizes()["deleted_size"] > 0
-    assert site.deletions.purge(deletion)["files"] > 0
-    assert site.deletions.sizes()["deleted_size"] == 0
-    refusal = site.admin.api("POST", f"/deletions/{deletion}/undo", {})
+    watched = WatchedRepository(place, kind)
+    watched.delete_version("1.1.0")
+    deletion, remaining = watched.deletions.only(), watched.seen()
+    assert watched.deletions.sizes()["deleted_size"] > 0
+    assert watched.deletions.purge(deletion)["files"] > 0
+    assert watched.deletions.sizes()["deleted_size"] == 0
+    refusal = watched.admin.api("POST", f"/deletions/{deletion}/undo", {})
     assert refusal.status == 409 and "purged" in json.dumps(refusal.json())
-    assert not site.admin.must("GET", f"{site.api}/deleted")["items"]
-    assert site.seen() == remaining
+    assert not watched.admin.must("GET", f"{watched.api}/deleted")["items"]
+    assert watched.seen() == remaining

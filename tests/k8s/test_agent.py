@@ -19,7 +19,9 @@ PORT, NAMESPACE = 5000, "shop"
 IMAGE = f"localhost:{PORT}/images/app"
 
 
-class Site:
+class RegistryBesideKubernetes:
+    """A node in the network namespace of Kubernetes, and the commands that talk to it."""
+
     def __init__(self, folder):
         self.folder, self.url = folder, f"http://10.244.0.1:{PORT}"
         self.env = {"PANTERA_USER_NAME": USER, "PANTERA_USER_PASS": PASSWORD}
@@ -56,7 +58,7 @@ class Site:
 
 @pytest.fixture(name="site")
 def _site(values_file, tmp_path):
-    site = Site(tmp_path)
+    site = RegistryBesideKubernetes(tmp_path)
     kubectl("create", "namespace", NAMESPACE)
     create_pull_secret(site)
     yield site

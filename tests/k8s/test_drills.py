@@ -15,7 +15,7 @@ SCALE = f"kubectl scale statefulset {NAME} --replicas="
 RENDERING = "Argo CD and `helm template`"
 
 
-class Site(Operator):
+class DrillOperator(Operator):
     """Remembers a password and a file, which no drill may lose."""
 
     password = None
@@ -80,7 +80,7 @@ def fixture_site(values_file, tmp_path):
     values = json.loads(Path(values_file).read_text(encoding="utf-8")) | {"backup": {"period": "1d"}}
     values["storage"]["prefix"] = namespace
     kubectl("create", "namespace", namespace)
-    site = Site(tmp_path, namespace, values)
+    site = DrillOperator(tmp_path, namespace, values)
     yield site
     site.shell("kubectl logs -l apps.kubernetes.io/pod-index --prefix --tail=-1 > nodes.log", check=False)
     kubectl("delete", "namespace", namespace, "--wait=false")

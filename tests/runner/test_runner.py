@@ -8,6 +8,7 @@ import sys
 
 import pytest
 
+from linters import exempt
 from testing import names, parts, report
 
 SAMPLE = """
@@ -95,6 +96,14 @@ def test_nothing_imports_from_a_test_or_a_conftest():
     wrong = re.compile(r"^ *(from|import) +([\w.]*\.)?(test_\w+|conftest)\b", re.MULTILINE)
     paths = [path for folder in ("tests", "chaos") for path in (names.ROOT / folder).rglob("*.py")]
     assert [str(path) for path in paths if wrong.search(path.read_text())] == []
+
+
+def test_no_newer_file_has_a_class_called_site_world_or_scene():
+    """Use the fixture `bench` or `place`. If the class is the test's subject, name it after that subject."""
+    wrong = re.compile(r"^ *class +(Site|World|Scene)\b", re.MULTILINE)
+    older = {names.ROOT / path for path in exempt.ExemptList(names.ROOT).paths()}
+    paths = {path for folder in ("tests", "chaos") for path in (names.ROOT / folder).rglob("*.py")}
+    assert [str(path) for path in sorted(paths - older) if wrong.search(path.read_text())] == []
 
 
 def test_every_file_of_the_quick_tier_exists():

@@ -5,7 +5,7 @@ import re
 import subprocess
 
 from backups import put_storage, wait_job
-from command_line import Cli
+from command_line import admin_cli
 from pantera import binary, figure_of, wait_until
 
 QUICK_GC = {"gc": {"grace": "100ms", "interval": "100ms"}}
@@ -25,7 +25,7 @@ def spoil(path):
     path.write_bytes(data)
 
 
-class Site:
+class BackupSite:
     """A running node, its administrator, and the storage `backups`."""
 
     def __init__(self, node, backups):
@@ -38,7 +38,7 @@ class Site:
         self.admin.folder = self.node.dir  # where drivers build packages
 
     def cli(self):
-        return Cli(f"{self.node.dir}/home", f"http://127.0.0.1:{self.node.api_port}").login()
+        return admin_cli(self.node)
 
     def put_repository(self, name, kind, **keys):
         repo = {"type": kind, "storage": "default", **keys}

@@ -88,3 +88,8 @@ class Cli:
                     shown += piece
         os.close(screen)
         return process.returncode, shown.decode()
+
+
+def admin_cli(node):
+    """The administrator's command line, signed in to the node."""
+    return Cli(f"{node.dir}/home", f"http://127.0.0.1:{node.api_port}").login()

@@ -4,7 +4,7 @@ conftest.py at the root loads this plugin for the tests of every folder."""
 import gc
 import os
 import uuid
-from contextlib import closing
+from contextlib import ExitStack, closing
 
 import pytest
 
@@ -14,6 +14,7 @@ from format_bench import Bench
 from pantera import Cluster, Node
 from regions import Regions
 from relay import FaultProxy
+from relays import Relay
 from s3 import S3
 from spread import Site
 
@@ -64,6 +65,24 @@ def admin(shared_node):
 def bench(shared_node):
     """A node with repositories. Use it unless the test needs a node of its own."""
     with closing(Bench(*shared_node)) as made:
+        yield made
+
+
+@pytest.fixture
+def make_bench(make_node):
+    """make_bench(config=..., env=...): like `bench`, on a node of its own."""
+    def make(config=None, env=None):
+        node = make_node(config, env)
+        return made.enter_context(closing(Bench(node, node.admin())))
+
+    with ExitStack() as made:
+        yield make
+
+
+@pytest.fixture
+def relay(place):
+    """An upstream that offers the hosted repositories of `place` to its proxies."""
+    with closing(Relay(place)) as made:
         yield made
 
 

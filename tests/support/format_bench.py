@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """The class behind the fixture `bench`: one test's repositories, blocks and mock upstream."""
 
+import functools
 import io
 import itertools
 import json
 import tarfile
 
+from command_line import admin_cli
+from fake_clock import skip_days
 from upstream import Upstream
 
 NUMBERS = itertools.count()
@@ -59,13 +62,30 @@ class Repositories:
 class Bench:
     def __init__(self, node, admin):
         self.node, self.admin, self.up, self.blocks = node, admin, Upstream(), []
+        self.host = f"127.0.0.1:{node.port}"
 
-    def repository(self, kind, **keys):
-        name = f"r{next(NUMBERS)}"
+    @functools.cached_property
+    def cli(self):
+        return admin_cli(self.node)
+
+    def sign_in(self):
+        """Replaces the administrator's sessions, which a restore or a moved clock ends."""
+        self.admin = self.node.admin()
+        vars(self).pop("cli", None)
+
+    def skip_days(self, clock, days):
+        skip_days(self.node, clock, days)
+        self.sign_in()
+
+    def repository(self, kind, name=None, **keys):
+        name = name or f"r{next(NUMBERS)}"
         if not kind.endswith("-group"):
             keys["storage"] = "default"
         self.admin.must("PUT", f"/repositories/{name}", {"repo": {"type": kind, **keys}})
         return name
+
+    def configure(self, repo, **keys):
+        self.admin.must("PATCH", f"/repositories/{repo}", {"repo": keys})
 
     def proxy(self, kind, suffix="", **keys):
         """Of the mock upstream, which it asks again for every index."""
@@ -91,7 +111,7 @@ class Bench:
 
     def follow(self, url):
         """Gets a URL that an index names. It must be one of this node."""
-        origin = f"http://127.0.0.1:{self.node.port}"
+        origin = f"http://{self.host}"
         assert url.startswith(origin + "/"), url
         return self.admin.repo("GET", url[len(origin) :])
 

@@ -8,6 +8,7 @@ import image_group
 from deletions import keep_nothing
 from oci import call, expect, make_repo, manifest, push_blob, push_manifest, sha
 from pantera import wait_until
+from replicas import select
 
 QUICK_GARBAGE = {"gc": {"interval": "100ms", "grace": "0s"}}
 
@@ -31,9 +32,7 @@ class ImageSite:
             make_repo(self.client, repo, **config)
 
     def select(self, query):
-        path = f"file:{self.nodes[0].data}/replica.db?mode=ro"
-        with contextlib.closing(sqlite3.connect(path, uri=True)) as db:
-            return db.execute(query).fetchall()
+        return select(self.nodes[0], query)
 
     def paths(self):
         return {path for (path,) in self.select("SELECT path FROM artifact")}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Seeded steps that change the packages of a backup_site.Site, for the tests of backups."""
+"""Seeded steps that change the packages of a backup_site.BackupSite, for the tests of backups."""
 import os
 import random
 

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """The nodes on which the rules for all formats are tested, and a client that asks them in turn."""
 import copy
+import functools
 import itertools
 import re
 
+from command_line import admin_cli
 from pantera import Client, wait_until
 from relays import SOURCES
 
@@ -105,6 +107,10 @@ class Place:
     def client(self, **identity):
         return Rotating(self.nodes, self.folder, self.traits, **identity)
 
+    @functools.cached_property
+    def cli(self):
+        return admin_cli(self.nodes[0])
+
     def repository(self, kind, suffix="", **keys):
         """The name of a new repository. `suffix`: "", "-proxy" or "-group"."""
         name = f"r{next(self.numbers)}"
@@ -112,6 +118,23 @@ class Place:
             keys["storage"] = "default"
         self.admin.must("PUT", f"/repositories/{name}", {"repo": {"type": kind.name + suffix, **keys}})
         return name
+
+    def configure(self, repo, **keys):
+        self.admin.must("PATCH", f"/repositories/{repo}", {"repo": keys})
+
+    def publish(self, kind, repo, package, version, content="x"):
+        response = kind.publish(self.admin, repo, package, version, content)
+        assert response.status < 300, response
+
+    def filled(self, kind, packages, versions=("1.0.0",), **keys):
+        """A new hosted repository with these versions of each package."""
+        repo = self.repository(kind, **keys)
+        for package, version in itertools.product(packages, versions):
+            self.publish(kind, repo, package, version)
+        return repo
+
+    def group(self, kind, *members, **keys):
+        return self.repository(kind, "-group", members=members, **keys)
 
     def proxy(self, kind, hosted, **keys):
         """A proxy whose upstream is a repository of ours."""

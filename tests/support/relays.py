@@ -61,5 +61,44 @@ class Relay(Upstream):
             self.change(answer)
         request.answer(answer.status, answer.body, {**answer.headers, "Connection": "close"})
 
+    def repair(self):
+        self.change = lambda answer: None
+
     def remote(self, kind, hosted, **keys):
         return {"url": self.url + kind.upstream(hosted), **keys}
+
+
+class RelayedPackage:
+    """A hosted repository with version 1.0.0 of a package, and a relay that offers it to proxies."""
+
+    def __init__(self, place, kind, relay):
+        self.place, self.kind, self.relay, self.admin = place, kind, relay, place.admin
+        self.package = kind.packages[0]
+        self.hosted = place.filled(kind, [self.package])
+        self.name = kind.proxied(self.hosted, self.package)  # in proxies
+        self.data = kind.download(self.admin, self.hosted, self.package, "1.0.0").body
+
+    def publish(self, version):
+        self.place.publish(self.kind, self.hosted, self.package, version)
+
+    def remote(self, **keys):
+        return self.relay.remote(self.kind, self.hosted, **keys)
+
+    def proxy(self, remote=None, **keys):
+        return self.place.proxy_of(self.kind, [self.remote(**remote or {})], **keys)
+
+    def group(self, *members, **keys):
+        return self.place.group(self.kind, *members, **keys)
+
+    def proxy_and_group(self, **keys):
+        """Each has a cache of its own."""
+        return self.proxy(**keys), self.group(self.proxy(**keys))
+
+    def versions(self, repo):
+        return self.kind.versions(self.admin, repo, self.name)
+
+    def get(self, repo, version="1.0.0"):
+        """Reads the index first, as clients do."""
+        if self.kind.has_index and self.kind.index(self.admin, repo, self.name).status == 200:
+            self.versions(repo)
+        return self.kind.download(self.admin, repo, self.name, version)

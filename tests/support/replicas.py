@@ -9,6 +9,12 @@ import time
 from pantera import wait_until
 
 
+def select(node, query, *values):
+    """Queries the replica of a node, which may be running."""
+    with contextlib.closing(sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)) as db:
+        return db.execute(query, values).fetchall()
+
+
 def rows(node, only=None):
     """{table: digest of its rows} of a node's replica. What is each node's own is left out."""
     db = sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)

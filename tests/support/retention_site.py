@@ -3,7 +3,6 @@
 import contextlib
 import json
 import os
-import sqlite3
 import time
 import uuid
 from pathlib import Path
@@ -15,6 +14,7 @@ from backups import wait_job
 from drivers import FORMATS
 from fake_clock import backdate
 from pantera import Node, wait_until
+from replicas import select
 
 KINDS = {kind.name: kind for kind in FORMATS}
 STARTED_MS = time.time_ns() // 1_000_000
@@ -34,7 +34,7 @@ def import_aged(client, repo, path, days):
     assert response.status == 201, response
 
 
-class Site:
+class RetentionSite:
     """One node, and the repository of the current test."""
 
     def __init__(self, folder):
@@ -48,9 +48,7 @@ class Site:
         self.run()  # now the daily run is not due
 
     def select(self, query, *values):
-        replica = f"file:{os.path.join(self.node.data, 'replica.db')}?mode=ro"
-        with contextlib.closing(sqlite3.connect(replica, uri=True)) as db:
-            return db.execute(query, values).fetchall()
+        return select(self.node, query, *values)
 
     def is_settled(self):
         return self.select("SELECT 1 FROM counter WHERE name = 'settled_ms'")
@@ -124,7 +122,7 @@ class Site:
 
 @pytest.fixture(scope="module", name="running_site")
 def running_site_fixture(tmp_path_factory):
-    started = Site(tmp_path_factory.mktemp("retention"))
+    started = RetentionSite(tmp_path_factory.mktemp("retention"))
     yield started
     started.node.stop()
 

@@ -16,7 +16,7 @@ from pakx_kit import SKILL, bundle
 from pantera import PASSWORD, import_file, wait_until
 from people import totp
 from pydist import wheel
-from route_world import OWNERS_PASSWORD, basic
+from route_server import OWNERS_PASSWORD, basic
 from terraform_kit import module
 
 API = "/api/v1"
@@ -35,27 +35,27 @@ def once(make):
 
 
 def once_per_repository(make):
-    def get(scene):
-        key = (make.__name__, scene.repo)
-        if key not in scene.prepared:
-            scene.prepared[key] = make(scene)
-        return scene.prepared[key]
+    def get(given):
+        key = (make.__name__, given.repo)
+        if key not in given.prepared:
+            given.prepared[key] = make(given)
+        return given.prepared[key]
 
     return property(get)
 
 
-class Scene:
+class RouteObjects:
     """What the requests to one route refer to. `caller` and `visibility` change from request to request."""
 
-    def __init__(self, world, route):
-        self.world, self.route, self.must = world, route, world.admin.must
-        self.caller, self.visibility = world.get("owner"), "hidden"
+    def __init__(self, server, route):
+        self.server, self.route, self.must = server, route, server.admin.must
+        self.caller, self.visibility = server.get("owner"), "hidden"
         self.prepared, self.cleanups = {}, []
-        self.new = world.name("new")
+        self.new = server.name("new")
 
     @property
     def owner(self):
-        return self.world.get("owner")
+        return self.server.get("owner")
 
     @property
     def user(self):
@@ -79,19 +79,19 @@ class Scene:
         kind = "docker" if route.handler == "artifactory_promote" else kind
         kind = "project" if route.table == "denia" else kind
         fresh = self.visibility == "hidden" and route.method != "GET" and not route.is_format
-        return self.world.repository(f"{self.visibility}-{kind}" + (f"-{self.new}" if fresh else ""))
+        return self.server.repository(f"{self.visibility}-{kind}" + (f"-{self.new}" if fresh else ""))
 
     @property
     def own_url(self):
         """For configurations that need an address: the node itself."""
-        return f"http://127.0.0.1:{self.world.node.port}"
+        return f"http://127.0.0.1:{self.server.node.port}"
 
     def put(self, path, body, result):
         self.must("PUT", path, body)
         return result
 
     def upload(self, path, data):
-        assert self.world.admin.repo("PUT", f"/{self.repo}/{path}", data).status < 300
+        assert self.server.admin.repo("PUT", f"/{self.repo}/{path}", data).status < 300
 
     def afterwards(self, method, path):
         self.cleanups.append((method, path))
@@ -101,12 +101,12 @@ class Scene:
         return self.new_victim()
 
     def new_victim(self):
-        name = self.world.name("victim")
+        name = self.server.name("victim")
         return self.put(f"{API}/users/{name}", {"pass": PASSWORD, "email": f"{name}@private.example"}, name)
 
     @once
     def victims_session(self):
-        return self.world.signed_in("victim", self.victim, PASSWORD)
+        return self.server.signed_in("victim", self.victim, PASSWORD)
 
     @once
     def victims_token(self):
@@ -137,8 +137,8 @@ class Scene:
         """Turns the owner's second factor on, which ends the owner's session and tokens."""
         owner = self.owner
         made = owner.must("POST", f"{API}/auth/mfa/confirm", {"mfa_code": self.first_code})
-        self.world.forget(owner)
-        owner.token, self.world.callers["owner"] = made["token"], owner
+        self.server.forget(owner)
+        owner.token, self.server.callers["owner"] = made["token"], owner
         return made["backup_codes"][0]
 
     @once
@@ -151,12 +151,12 @@ class Scene:
     def reset_token(self):
         address = f"{self.victim}@private.example"
         self.must("POST", "/panguard/api/auth/forgot-password", {"email": address})
-        return self.world.mailbox.token_for(address)
+        return self.server.mailbox.token_for(address)
 
     def device(self):
         """A new one for each request, because a device takes only one answer."""
         if self.route.is_format:
-            return json.loads(self.world.admin.repo("POST", f"/{self.repo}/api/v1/auth/device", {}).body)
+            return json.loads(self.server.admin.repo("POST", f"/{self.repo}/api/v1/auth/device", {}).body)
         return self.must("POST", f"{API}/auth/devices", {"client": "a test"})
 
     @once
@@ -187,7 +187,7 @@ class Scene:
     @once
     def marked_role(self):
         mark = {"Pantera-Source": "classified"}
-        assert self.world.admin.api("PUT", f"{API}/roles/{self.new}", ROLE, mark).status == 201
+        assert self.server.admin.api("PUT", f"{API}/roles/{self.new}", ROLE, mark).status == 201
         return self.new
 
     @once
@@ -246,7 +246,7 @@ class Scene:
 
     @once
     def rule_body(self):
-        repositories = [self.world.repository(f"hidden-{kind}") for kind in ("pypi", "cargo")]
+        repositories = [self.server.repository(f"hidden-{kind}") for kind in ("pypi", "cargo")]
         return trust_rule(f"https://{self.new}.example", self.service_account, repositories, keys=key_set())
 
     @once
@@ -310,12 +310,12 @@ class Scene:
     @once
     def job(self):
         job = self.must("POST", f"{API}/check", {"quick": True})["id"]
-        self.world.wait_for_jobs()
+        self.server.wait_for_jobs()
         return job
 
     @property
     def storage_config(self):
-        return {"type": "fs", "path": os.path.join(self.world.node.dir, self.new)}
+        return {"type": "fs", "path": os.path.join(self.server.node.dir, self.new)}
 
     @once
     def storage(self):
@@ -394,10 +394,10 @@ class Scene:
         elif self.route.table == "terraform":
             self.upload(f"modules/team/{self.new}/aws/1.0.0", module(""))
         else:
-            path = wheel(self.world.node.dir, self.new, "1.0.0")
+            path = wheel(self.server.node.dir, self.new, "1.0.0")
             with open(path, "rb") as f:
                 import_file(
-                    self.world.admin,
+                    self.server.admin,
                     "pypi",
                     f"{self.repo}/{self.new}/1.0.0/{os.path.basename(path)}",
                     f.read(),
@@ -501,20 +501,20 @@ def with_basic(s):
 
 
 FILE = Example(query="path=dir/f")
-def file_if_any(scene):
+def file_if_any(given):
     """Some handlers also have a route for a whole repository."""
-    return "dir/f" if "*" in scene.route.pattern else None
+    return "dir/f" if "*" in given.route.pattern else None
 
 
-def other_repository(scene):
+def other_repository(given):
     """A whole repository cannot be copied into itself."""
-    return scene.repo if file_if_any(scene) else scene.world.repository(f"{scene.visibility}-file-target")
+    return given.repo if file_if_any(given) else given.server.repository(f"{given.visibility}-file-target")
 
 
-def nexus_item(scene, kind):
+def nexus_item(given, kind):
     """The id hides the repository's name, so the query repeats it: an answer may name what was asked for."""
-    listed = scene.world.admin.repo("GET", f"/service/rest/v1/{kind}?repository={scene.repo}")
-    return Example(query=f"of={scene.repo}", last=json.loads(listed.body)["items"][0]["id"])
+    listed = given.server.admin.repo("GET", f"/service/rest/v1/{kind}?repository={given.repo}")
+    return Example(query=f"of={given.repo}", last=json.loads(listed.body)["items"][0]["id"])
 
 
 EXAMPLES = {
@@ -691,7 +691,7 @@ EXAMPLES = {
     "packyard_components_put": Example({"visibility": "public"}),
     "panguard_register": lambda s: Example(
         {
-            "email": s.world.name("guest") + "@example.org",
+            "email": s.server.name("guest") + "@example.org",
             "name": "Guest",
             "password": PASSWORD,
             "role": "admin",
@@ -742,24 +742,24 @@ EXAMPLES = {
 }
 
 
-def parameter(scene, before, name):
-    if re.match("dialect_not_here|hosting_(?!projects)", scene.route.handler):
+def parameter(given, before, name):
+    if re.match("dialect_not_here|hosting_(?!projects)", given.route.handler):
         return "x"
-    if scene.route.handler == "artifactory_promote" and name == ":format":
+    if given.route.handler == "artifactory_promote" and name == ":format":
         return "docker"
     if before.endswith("org.couchdb.user:"):
-        return scene.user
+        return given.user
     thing = PARAMETERS.get(f"{before}{name}") or PARAMETERS.get(f"/{name}")
-    return getattr(scene, thing) if thing else CONSTANTS.get(name, "x")
+    return getattr(given, thing) if thing else CONSTANTS.get(name, "x")
 
 
-def request_of(scene):
-    """(target, body, headers) for the scene's route, caller and repository."""
-    example = EXAMPLES.get(scene.route.handler, Example())
-    example = example(scene) if callable(example) else example
-    pieces = re.split(r"(?<=[/:])([:*]\w+)", scene.route.pattern)  # text, parameter, text, ...
+def request_of(given):
+    """(target, body, headers) for the route, caller and repository of `given`."""
+    example = EXAMPLES.get(given.route.handler, Example())
+    example = example(given) if callable(example) else example
+    pieces = re.split(r"(?<=[/:])([:*]\w+)", given.route.pattern)  # text, parameter, text, ...
     for i in range(1, len(pieces), 2):
         before = re.search(r"[^/]*/?$", pieces[i - 1])[0]
-        given = example.last if i == len(pieces) - 2 else None
-        pieces[i] = str(given or parameter(scene, before, pieces[i]))
+        last = example.last if i == len(pieces) - 2 else None
+        pieces[i] = str(last or parameter(given, before, pieces[i]))
     return "".join(pieces) + ("?" + example.query if example.query else ""), example.body, example.headers

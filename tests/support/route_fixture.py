@@ -5,8 +5,8 @@ import pytest
 from mailbox_server import Mailbox
 from pantera import Node
 from route_examples import API
+from route_server import RouteServer
 from route_tables import STAND_INS, Route, all_routes
-from route_world import World
 
 # Routes about packages are in the code of their formats. These hand out signed URLs, which are credentials.
 SIGNING = [
@@ -21,10 +21,11 @@ SIGNING = [
     ),
 ]
 ROUTES = [*all_routes(), *SIGNING]
+FORMATS = {route.table for route in ROUTES if route.is_format} | {"deb"}
 
 
 @pytest.fixture(scope="module")
-def world(tmp_path_factory):
+def server(tmp_path_factory):
     with Mailbox() as mailbox:
         node = Node(
             str(tmp_path_factory.mktemp("routes")),
@@ -36,22 +37,22 @@ def world(tmp_path_factory):
             },
         )
         try:
-            yield World(node.start(), mailbox, {route.table for route in ROUTES if route.is_format} | {"deb"})
+            yield RouteServer(node.start(), mailbox, FORMATS)
         finally:
             node.stop()
 
 
-def tidy_up(scene, rows):
+def tidy_up(given, rows):
     """Leaves the node as the next route expects it."""
-    world = scene.world
-    for method, path in set(scene.cleanups):
-        world.admin.api(method, path)
+    server = given.server
+    for method, path in set(given.cleanups):
+        server.admin.api(method, path)
     if any(row["resource_type"] == "provider" for row in rows):
-        for provider in world.admin.must("GET", f"{API}/auth-providers")["providers"]:
+        for provider in server.admin.must("GET", f"{API}/auth-providers")["providers"]:
             if provider["type"] != "local":
-                world.admin.must("DELETE", f"{API}/auth-providers/{provider['id']}")
+                server.admin.must("DELETE", f"{API}/auth-providers/{provider['id']}")
     if any(row["resource_type"] == "job" for row in rows):
-        world.wait_for_jobs()
+        server.wait_for_jobs()
     changed = {
         row["resource"]
         for row in rows
@@ -60,6 +61,6 @@ def tidy_up(scene, rows):
         and row["before"] is not None
         or row["action"].startswith("mfa.")
     }
-    for caller in list(world.callers.values()):
+    for caller in list(server.callers.values()):
         if caller.user in changed or (caller.token and caller.repo("GET", "/v2/").status != 200):
-            world.forget(caller)
+            server.forget(caller)

@@ -2,7 +2,7 @@
 """Nodes that use one folder as their bucket, one after the other or at the same time."""
 import os
 
-from backup_site import QUICK_GC, Site
+from backup_site import QUICK_GC, BackupSite
 from shipping import shipping_status, wait_shipped
 
 
@@ -17,7 +17,7 @@ class SharedFolder:
                        "secrets": {"key_file": str(folder / "key")}}
 
     def site(self, **config):
-        return Site(self.make_node(config=self.config | config), self.folder / "backups")
+        return BackupSite(self.make_node(config=self.config | config), self.folder / "backups")
 
     def shipping_site(self, **config):
         site = self.site(**config)

@@ -6,10 +6,10 @@ import json
 import pytest
 
 from pantera import PASSWORD
-from route_examples import API, Scene, request_of
-from route_fixture import ROUTES, tidy_up, world
+from route_examples import API, RouteObjects, request_of
+from route_fixture import ROUTES, server, tidy_up
 
-__all__ = ["world"]
+__all__ = ["server"]
 
 # The handler of GET, and a change of what it gives.
 CHANGES = {
@@ -31,8 +31,8 @@ CHANGES = {
 FROM_FILE = {"Pantera-Source": "team%20%C3%A4.yaml"}
 
 
-def test_every_kind_has_a_change(world):
-    paths = world.admin.must("GET", f"{API}/openapi.json")["paths"].values()
+def test_every_kind_has_a_change(server):
+    paths = server.admin.must("GET", f"{API}/openapi.json")["paths"].values()
     readers = {path["get"]["operationId"] for path in paths if "x-object" in path.get("get", {})}
     assert readers == {*CHANGES, "roles_get_2"}
 
@@ -43,19 +43,19 @@ def dry_run(admin, method, path, body=None, headers=None):
 
 
 @pytest.mark.parametrize("route", [route for route in ROUTES if route.handler in CHANGES], ids=str)
-def test_an_object_is_read_and_written(world, route):
-    admin, scene, first = world.admin, Scene(world, route), world.audit()[0]["seq"]
+def test_an_object_is_read_and_written(server, route):
+    admin, given, first = server.admin, RouteObjects(server, route), server.audit()[0]["seq"]
     try:
-        path = request_of(scene)[0]
+        path = request_of(given)[0]
         read = admin.api("GET", path)
-        shown, tag, prepared = json.loads(read.body), read.headers["ETag"], world.audit()[0]["seq"]
+        shown, tag, prepared = json.loads(read.body), read.headers["ETag"], server.audit()[0]["seq"]
         changed = shown | CHANGES[route.handler](shown)
         condition = {"If-Match": tag, "Prefer": "handling=strict"}
 
         assert dry_run(admin, "PUT", path, shown) == "none"
         assert dry_run(admin, "PUT", path, changed) == "update"
         assert admin.api("PUT", path, shown, condition).headers["ETag"] == tag
-        assert world.audit(prepared) == []
+        assert server.audit(prepared) == []
 
         new_tag = admin.api("PUT", path, changed, condition | FROM_FILE).headers["ETag"]
         assert admin.api("PUT", path, shown, condition).status == 412
@@ -65,21 +65,21 @@ def test_an_object_is_read_and_written(world, route):
         assert again.headers["Pantera-Source"] == FROM_FILE["Pantera-Source"]
         assert dry_run(admin, "PUT", path, changed, FROM_FILE) == "none"
     finally:
-        tidy_up(scene, world.audit(first))
+        tidy_up(given, server.audit(first))
 
 
-def test_a_secret_in_clear_is_compared_with_the_stored_one(world):
+def test_a_secret_in_clear_is_compared_with_the_stored_one(server):
     def proxy(password):
-        remote = {"url": f"http://127.0.0.1:{world.node.port}/x", "username": "u", "password": password}
+        remote = {"url": f"http://127.0.0.1:{server.node.port}/x", "username": "u", "password": password}
         return {"repo": {"type": "file-proxy", "storage": "default", "remotes": [remote]}}
 
     path = f"{API}/repositories/with-secret"
-    world.admin.must("PUT", f"{path}?probe=false", proxy("first"))
-    assert [dry_run(world.admin, "PUT", path, proxy(p)) for p in ("first", "other")] == ["none", "update"]
+    server.admin.must("PUT", f"{path}?probe=false", proxy("first"))
+    assert [dry_run(server.admin, "PUT", path, proxy(p)) for p in ("first", "other")] == ["none", "update"]
 
 
-def test_a_dry_run_can_assume_what_will_exist(world):
-    admin, assumed = world.admin, {"Pantera-Assume": "repository:later:npm, role:later, storage:later"}
+def test_a_dry_run_can_assume_what_will_exist(server):
+    admin, assumed = server.admin, {"Pantera-Assume": "repository:later:npm, role:later, storage:later"}
     for path, body in (
         ("repositories/early", {"repo": {"type": "npm-group", "members": ["later"], "upload_to": "later"}}),
         ("repositories/early", {"repo": {"type": "npm", "storage": "later"}}),
@@ -92,17 +92,17 @@ def test_a_dry_run_can_assume_what_will_exist(world):
     assert dry_run(admin, "PUT", f"{API}/repositories/early", other_format, assumed) == 400
 
 
-def test_an_exemption_is_checked_in_the_format_of_its_assumed_proxy(world):
+def test_an_exemption_is_checked_in_the_format_of_its_assumed_proxy(server):
     body = {"package": "npm:left-pad", "repo": "later", "reason": "a test"}
     assumed = {"Pantera-Assume": "repository:later:npm-proxy"}
-    answers = [dry_run(world.admin, "POST", f"{API}/cooldown/exemptions", body | change, assumed)
+    answers = [dry_run(server.admin, "POST", f"{API}/cooldown/exemptions", body | change, assumed)
                for change in ({}, {"package": "left-pad"})]
     assert answers == [400, "create"]
 
 
-def test_what_a_deleted_repository_leaves_behind_can_be_sent_back(world):
-    admin, gone, group = world.admin, f"{API}/repositories/gone", f"{API}/repositories/emptied"
-    rule = f"{API}/trust-rules/{Scene(world, ROUTES[0]).trust_rule}"
+def test_what_a_deleted_repository_leaves_behind_can_be_sent_back(server):
+    admin, gone, group = server.admin, f"{API}/repositories/gone", f"{API}/repositories/emptied"
+    rule = f"{API}/trust-rules/{RouteObjects(server, ROUTES[0]).trust_rule}"
     admin.must("PUT", gone, {"repo": {"type": "file", "storage": "default", "keep_deleted": "1d"}})
     admin.must("PUT", group, {"repo": {"type": "file-group", "members": ["gone"]}})
     admin.must("PUT", rule, admin.must("GET", rule) | {"repositories": ["gone"]})
@@ -112,8 +112,8 @@ def test_what_a_deleted_repository_leaves_behind_can_be_sent_back(world):
     assert [dry_run(admin, "PUT", path, admin.must("GET", path)) for path in (group, rule)] == ["none"] * 2
 
 
-def test_a_mark_says_who_made_the_object_and_ends_with_it(world):
-    admin = world.admin
+def test_a_mark_says_who_made_the_object_and_ends_with_it(server):
+    admin = server.admin
 
     def marks(caller=admin):
         items = caller.must("GET", f"{API}/config/objects")["items"]
@@ -123,10 +123,10 @@ def test_a_mark_says_who_made_the_object_and_ends_with_it(world):
     for name in ("made", "adopted"):
         assert admin.api("PUT", f"{API}/roles/{name}", {}, FROM_FILE).status == 201
     assert marks() == {"made": True, "adopted": False}
-    assert marks(world.get("self-registered user")) == {}
+    assert marks(server.get("self-registered user")) == {}
     admin.must("PUT", f"{API}/roles/editors", {"api_role_permissions": ["update"]})
     admin.must("PUT", f"{API}/users/editor", {"pass": PASSWORD, "roles": ["editors"]})
-    editor = world.signed_in("editor", "editor", PASSWORD)
+    editor = server.signed_in("editor", "editor", PASSWORD)
     assert editor.api("PUT", f"{API}/roles/made", {}, {"Pantera-Source": "another"}).status == 201
     assert marks()["made"] is False  # or the other source would prune it
     admin.must("DELETE", f"{API}/roles/made")

@@ -8,10 +8,10 @@ from urllib.parse import unquote
 import pytest
 
 from pantera import PASSWORD
-from route_examples import API, Scene, request_of
-from route_fixture import ROUTES, tidy_up, world
+from route_examples import API, RouteObjects, request_of
+from route_fixture import ROUTES, server, tidy_up
 
-__all__ = ["world"]
+__all__ = ["server"]
 
 STRICT = {"Prefer": "handling=strict"}
 VALUES = {"string": "text", "integer": 7, "number": 1.5, "boolean": True, "array": [[]], "object": {"a": {}}}
@@ -20,8 +20,8 @@ OWN_BODY = ("auth_exchange_post", "artifacts_put", "components_post", "scans_put
 
 
 @pytest.fixture(scope="module")
-def document(world):
-    return world.admin.must("GET", f"{API}/openapi.json")
+def document(server):
+    return server.admin.must("GET", f"{API}/openapi.json")
 
 
 def resolved(document, schema):
@@ -42,11 +42,11 @@ def warnings_of(response):
 class Trial:
     """Sends variations of the request that succeeds."""
 
-    def __init__(self, scene, document):
-        self.scene, self.route, self.document = scene, scene.route, document
-        request_of(scene)  # can replace the owner's tokens
-        scene.caller = scene.owner
-        self.target, self.body, self.headers = request_of(scene)
+    def __init__(self, given, document):
+        self.given, self.route, self.document = given, given.route, document
+        request_of(given)  # can replace the owner's tokens
+        given.caller = given.owner
+        self.target, self.body, self.headers = request_of(given)
         path = re.sub(r"[:*](\w+)", r"{\1}", self.route.pattern)
         self.operation = document["paths"][path][self.route.method.lower()]
 
@@ -55,7 +55,7 @@ class Trial:
         if query:
             target += ("&" if "?" in target else "?") + query
         body = self.body if body is None else body
-        return self.scene.caller.api(self.route.method, target, body, self.headers | (headers or {}))
+        return self.given.caller.api(self.route.method, target, body, self.headers | (headers or {}))
 
     def refuses(self, field, **changes):
         response = self.send(**changes)
@@ -106,11 +106,11 @@ class Trial:
 
 
 @pytest.mark.parametrize("route", [route for route in ROUTES if route.table == "api"], ids=str)
-def test_wrong_input_is_named_and_changes_nothing(world, document, route):
-    scene, first = Scene(world, route), world.audit()[0]["seq"]
+def test_wrong_input_is_named_and_changes_nothing(server, document, route):
+    given, first = RouteObjects(server, route), server.audit()[0]["seq"]
     try:
-        trial = Trial(scene, document)
-        prepared = world.audit()[0]["seq"]
+        trial = Trial(given, document)
+        prepared = server.audit()[0]["seq"]
         trial.try_query()
         if route.method != "GET":
             trial.refuses("dry-run", query="dry-run=true")
@@ -123,14 +123,14 @@ def test_wrong_input_is_named_and_changes_nothing(world, document, route):
                 if ":" in route.pattern:
                     assert trial.send(headers={"If-Match": '"another"'}).status == 412
         # Changes of members are logged after their answer, so those rows can be of an earlier request.
-        assert [row for row in world.audit(prepared) if row["resource_type"] != "cluster"] == []
+        assert [row for row in server.audit(prepared) if row["resource_type"] != "cluster"] == []
 
         response = trial.send(query="colour=red")  # as a program for an earlier release may
         assert response.status != 400, response.body
         if route.method != "GET" and response.status < 300 and route.handler not in OWN_BODY:
             assert any("'colour'" in warning for warning in warnings_of(response))
     finally:
-        tidy_up(scene, world.audit(first))
+        tidy_up(given, server.audit(first))
 
 
 @pytest.mark.parametrize("method, path, body, field", [
@@ -170,8 +170,8 @@ def test_wrong_input_is_named_and_changes_nothing(world, document, route):
                "retention": [{"older_than": "9d"}, {"older_than": "x"}]}},
      "repo.retention[1].older_than"),
 ])
-def test_a_limit_or_a_mistake_is_not_ignored(world, method, path, body, field):
-    response = world.admin.api(method, API + path, body)
+def test_a_limit_or_a_mistake_is_not_ignored(server, method, path, body, field):
+    response = server.admin.api(method, API + path, body)
     assert (response.status, json.loads(response.body).get("field")) == (400, field), response.body
 
 
@@ -185,6 +185,6 @@ def test_a_limit_or_a_mistake_is_not_ignored(world, method, path, body, field):
     ("PUT", "/roles/harmless", {"permissions": {}, "tags": ["a"], "version": 1}, "tags"),
     ("GET", "/users?size=many", None, "size"),
 ])
-def test_harmless_input_gets_a_warning(world, method, path, body, key):
-    response = world.admin.api(method, API + path, body)
+def test_harmless_input_gets_a_warning(server, method, path, body, key):
+    response = server.admin.api(method, API + path, body)
     assert response.status < 300 and f"'{key}'" in warnings_of(response)[0], response.body

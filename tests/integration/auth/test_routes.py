@@ -14,11 +14,11 @@ import re
 
 import pytest
 
-from route_examples import API, EXAMPLES, Scene, request_of
-from route_fixture import ROUTES, SIGNING, tidy_up, world
+from route_examples import API, EXAMPLES, RouteObjects, request_of
+from route_fixture import ROUTES, SIGNING, server, tidy_up
 from route_tables import STAND_INS, all_routes, formats_that_call
 
-__all__ = ["world"]
+__all__ = ["server"]
 
 # --- who may use what, by handler ---
 
@@ -150,10 +150,10 @@ def expiry(token):
 class Credential:
     """A text in an answer that looks like a token or like the signature of a URL."""
 
-    def __init__(self, scene, text):
+    def __init__(self, given, text):
         self.text, self.signed = text, not re.fullmatch(TOKEN, text)
-        self.holder = scene.world.caller("holder", token=None if self.signed else text)
-        self.repo = scene.repo if self.signed else None
+        self.holder = given.server.caller("holder", token=None if self.signed else text)
+        self.repo = given.repo if self.signed else None
 
     def is_valid(self):
         if self.signed:
@@ -165,22 +165,22 @@ class Credential:
         return powers(self.holder, self.text if self.signed else "")
 
 
-def credentials_in(scene, answer, request):
+def credentials_in(given, answer, request):
     """The valid ones. A refresh token counts as the access token that it gives."""
     found = []
     for text in set(re.findall(f"{TOKEN}|{SIGNATURE}", answer)):
         if text.startswith("eyJ"):
-            renewed = scene.world.get("nobody").api("POST", f"{API}/auth/refresh", {"refresh_token": text})
+            renewed = given.server.get("nobody").api("POST", f"{API}/auth/refresh", {"refresh_token": text})
             text = json.loads(renewed.body)["token"] if renewed.status == 200 else text
         if text not in request:
-            found.append(Credential(scene, text))
+            found.append(Credential(given, text))
     return [credential for credential in found if credential.is_valid()]
 
 
-def check_credentials(scene, credentials):
-    world, caller = scene.world, scene.caller
-    registers = scene.route.handler == "panguard_register"  # a new account, which is nobody else's
-    had = powers(world.get("self-registered user") if registers else caller)
+def check_credentials(given, credentials):
+    server, caller = given.server, given.caller
+    registers = given.route.handler == "panguard_register"  # a new account, which is nobody else's
+    had = powers(server.get("self-registered user") if registers else caller)
     for credential in credentials:
         more = credential.powers() - had
         assert not more, f"{caller.kind} gets a credential that allows more: {sorted(more)}"
@@ -190,18 +190,18 @@ def check_credentials(scene, credentials):
         return
     assert caller.end, f"{caller.kind} gets a credential"
     caller.end()
-    world.forget(caller)
+    server.forget(caller)
     assert not any(c.is_valid() for c in credentials), f"a credential outlives that of {caller.kind}"
 
 
 # --- the test ---
 
 
-def send(scene):
+def send(given):
     """Returns the response, and the request and the answer as texts."""
-    target, body, headers = request_of(scene)
-    port = scene.world.node.port if scene.route.is_on_repository_port else scene.world.node.api_port
-    response = scene.caller.send(port, scene.route.method, target, body, headers)
+    target, body, headers = request_of(given)
+    port = given.server.node.port if given.route.is_on_repository_port else given.server.node.api_port
+    response = given.caller.send(port, given.route.method, target, body, headers)
     return (
         response,
         f"{target} {body} {headers}",
@@ -209,20 +209,20 @@ def send(scene):
     )
 
 
-def call_as_weak(scene):
+def call_as_weak(given):
     """Returns the address from which the request came."""
-    kind, handler = scene.caller.kind, scene.route.handler
-    response, request, answer = send(scene)
-    address, seen = scene.caller.address, f"{kind}: {request[:150]}: {response.status} {response.body[:200]}"
-    allowed = handler in ALLOWED["nobody"] or (handler in ALLOWED[kind] and scene.visibility == "open")
+    kind, handler = given.caller.kind, given.route.handler
+    response, request, answer = send(given)
+    address, seen = given.caller.address, f"{kind}: {request[:150]}: {response.status} {response.body[:200]}"
+    allowed = handler in ALLOWED["nobody"] or (handler in ALLOWED[kind] and given.visibility == "open")
     answered = response.status < 429 or response.status == CANNOT_SUCCEED.get(handler)
     assert response.status in REFUSED or (allowed and answered), seen
     assert all(word in request for word in HIDDEN.findall(answer)), f"tells what is hidden: {seen}"
     if kind == "user with patterns":
         told = BEYOND_THE_PATTERNS.findall(answer)
         assert all(word in request for word in told), f"tells other names: {seen}"
-    if credentials := credentials_in(scene, answer, request):
-        check_credentials(scene, credentials)
+    if credentials := credentials_in(given, answer, request):
+        check_credentials(given, credentials)
     return address
 
 
@@ -239,51 +239,51 @@ def is_harmless(row, caller, route):
     )
 
 
-def check_unknown_key(scene):
+def check_unknown_key(given):
     """A misspelled "dry_run" must not let a request run. test_input.py has the rows of our own API."""
-    if scene.route.table not in STAND_INS:
+    if given.route.table not in STAND_INS:
         return
-    target, body, headers = request_of(scene)
+    target, body, headers = request_of(given)
     if isinstance(body, dict):
-        port = scene.world.node.port if scene.route.is_on_repository_port else scene.world.node.api_port
-        response = scene.caller.send(port, scene.route.method, target, body | {"dryrun": True}, headers)
+        port = given.server.node.port if given.route.is_on_repository_port else given.server.node.api_port
+        response = given.caller.send(port, given.route.method, target, body | {"dryrun": True}, headers)
         assert response.status == 400 and b"unknown field 'dryrun'" in response.body, response.body
 
 
 @pytest.mark.parametrize("route", ROUTES, ids=str)
-def test_no_weak_caller_gains_anything(world, route):
-    scene, first, callers = Scene(world, route), world.audit()[0]["seq"], {}
+def test_no_weak_caller_gains_anything(server, route):
+    given, first, callers = RouteObjects(server, route), server.audit()[0]["seq"], {}
     has_repository = re.search(r"/:repo|repositories/:name|projects/:project|deletions/:id", route.pattern)
     try:
-        request_of(scene)  # prepares what it refers to, which can replace the owner's tokens
+        request_of(given)  # prepares what it refers to, which can replace the owner's tokens
         for kind in ALLOWED:
-            for scene.visibility in ("hidden", "open") if has_repository else ("open",):
-                scene.caller = world.get(kind)
+            for given.visibility in ("hidden", "open") if has_repository else ("open",):
+                given.caller = server.get(kind)
                 if kind == "anonymous":
-                    world.allow_anonymous(True)
+                    server.allow_anonymous(True)
                 try:
-                    callers[call_as_weak(scene)] = scene.caller
+                    callers[call_as_weak(given)] = given.caller
                 finally:
                     if kind == "anonymous":
-                        world.allow_anonymous(False)
-        for row in world.audit(first):
+                        server.allow_anonymous(False)
+        for row in server.audit(first):
             caller = callers.get(row["address"])
             assert not caller or is_harmless(row, caller, route), (
                 f"{caller.kind} has changed something: {row}"
             )
 
-        scene.caller, scene.visibility = world.get("owner"), "hidden"
-        check_unknown_key(scene)
-        response, request, _ = send(scene)
+        given.caller, given.visibility = server.get("owner"), "hidden"
+        check_unknown_key(given)
+        response, request, _ = send(given)
         expected = CANNOT_SUCCEED.get(route.handler)
         assert response.status == expected if expected else response.status < 400, (
             f"route_examples.py needs a request that succeeds: {request}: {response.status} {response.body}"
         )
     finally:
-        tidy_up(scene, world.audit(first))
+        tidy_up(given, server.audit(first))
 
 
-def test_the_callers_are_what_their_names_say(world):
+def test_the_callers_are_what_their_names_say(server):
     """Otherwise the refusals above could come from credentials that allow nothing at all."""
     reading = {"GET /open-file/dir/f", "GET /v2/open-docker/lts-basic/tags/list"}
     expected = {
@@ -294,20 +294,20 @@ def test_the_callers_are_what_their_names_say(world):
         "self-registered user": reading | {f"GET {API}/repositories", f"GET {API}/auth/tokens"},
         "user with patterns": {f"GET {API}/repositories", f"GET {API}/auth/tokens"},
     }
-    assert world.get("user with patterns").repo("PUT", "/open-file/mine/f", b"x").status == 201
-    assert {kind: powers(world.get(kind)) for kind in expected} == expected
-    assert len(powers(world.get("owner"))) == 15  # every probe can succeed
-    world.allow_anonymous(True)
-    found = powers(world.get("anonymous"))
-    world.allow_anonymous(False)
+    assert server.get("user with patterns").repo("PUT", "/open-file/mine/f", b"x").status == 201
+    assert {kind: powers(server.get(kind)) for kind in expected} == expected
+    assert len(powers(server.get("owner"))) == 15  # every probe can succeed
+    server.allow_anonymous(True)
+    found = powers(server.get("anonymous"))
+    server.allow_anonymous(False)
     assert found == reading | {f"GET {API}/repositories"}
 
 
-def test_a_refused_token_does_not_use_up_its_users_rate(world):
+def test_a_refused_token_does_not_use_up_its_users_rate(server):
     """pakx allows a user three requests a day to delete the account."""
-    path = f"/{world.repository('open-pakx')}/api/v1/me/delete"
-    assert [world.get("read-only token").repo("POST", path, {}).status for _ in range(4)] == [403] * 4
-    assert world.get("owner").repo("POST", path, {}).status == 400
+    path = f"/{server.repository('open-pakx')}/api/v1/me/delete"
+    assert [server.get("read-only token").repo("POST", path, {}).status for _ in range(4)] == [403] * 4
+    assert server.get("owner").repo("POST", path, {}).status == 400
 
 
 def test_the_lists_name_only_handlers_that_exist():

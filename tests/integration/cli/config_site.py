@@ -56,7 +56,7 @@ def between():
         server.shutdown()
 
 
-class Site:
+class ConfigSite:
     def __init__(self, node, home, between):
         self.node, self.admin, self.home, self.between = node, node.admin(), home, between
         self.cli = Cli(home, f"http://127.0.0.1:{node.api_port}")
@@ -105,7 +105,7 @@ class Site:
 
 @pytest.fixture
 def new_site(make_node, tmp_path, between):
-    return lambda name="home": Site(make_node(LOOPBACK), tmp_path / name, between)
+    return lambda name="home": ConfigSite(make_node(LOOPBACK), tmp_path / name, between)
 
 
 @pytest.fixture
@@ -119,7 +119,7 @@ def full(tmp_path_factory, between):
     folder = tmp_path_factory.mktemp("config")
     node = Node(str(folder / "node"), config=LOOPBACK).start()
     try:
-        site = Site(node, folder / "home", between)
+        site = ConfigSite(node, folder / "home", between)
         site.apply(EVERY_KIND)
         yield site
     finally:

@@ -9,7 +9,7 @@ import re
 import jsonschema
 import pytest
 import yaml
-from config_site import DIFFERS, EVERY_KIND, MISTAKES, SECRET, Site, between, full, new_site, site
+from config_site import DIFFERS, EVERY_KIND, MISTAKES, SECRET, ConfigSite, between, full, new_site, site
 
 from command_line import FAILED, OK, UNAVAILABLE, USAGE
 from pantera import ROOT
@@ -49,7 +49,7 @@ def test_values_arrive_as_written(full):
 
 
 def test_nothing_is_written_if_nothing_differs(full, tmp_path, between):
-    site = Site(full.node, tmp_path, between)
+    site = ConfigSite(full.node, tmp_path, between)
     site.env = dict(full.env)
     site.on_write(lambda: False)
     assert re.fullmatch(r"\d+ unchanged\n", site.apply(EVERY_KIND, "--prune"))
@@ -164,7 +164,7 @@ def test_a_bad_file_changes_nothing(full, text, message):
 def test_a_server_without_dry_runs_is_left_alone(make_node, tmp_path, between):
     node = make_node(start=False)
     run_release(node, "0.3.0")
-    site = Site(node.start(), tmp_path / "home", between)
+    site = ConfigSite(node.start(), tmp_path / "home", between)
     site.diff("repositories: {a: {type: file}}", code=FAILED)
     assert "0.4.0" in site.err
     entry = {"from": "a", "name": "a", "copy": False, "repo": {"type": "file", "storage": "default"}}

@@ -14,7 +14,7 @@ from config_site import (
     EVERY_KIND,
     MISTAKES,
     SECRET,
-    Site,
+    ConfigSite,
     act_as_user,
     between,
     full,
@@ -74,7 +74,7 @@ def test_the_plan_names_its_server_and_its_consequences(site):
 
 
 def test_a_forbidden_receiver_is_found_before_any_change(make_node, tmp_path, between):
-    site = Site(make_node({"http_client": {"allow_upstreams": []}}), tmp_path / "home", between)
+    site = ConfigSite(make_node({"http_client": {"allow_upstreams": []}}), tmp_path / "home", between)
     assert "'url'" in site.refused("roles: {a: {}}\nwebhooks: {w: {url: '${SERVER}'}}")
 
 
@@ -110,7 +110,7 @@ def test_a_thousand_objects(site):
 @pytest.mark.long
 def test_every_node_of_a_cluster_checks_plans(make_cluster, tmp_path, between):
     for number, node in enumerate(make_cluster().nodes):
-        site = Site(node, tmp_path / f"home{number}", between)
+        site = ConfigSite(node, tmp_path / f"home{number}", between)
         text = f"source: s\nroles: {{r{number}: {{}}}}\nservice_accounts: {{ci: {{roles: [r{number}]}}}}\n"
         assert "ci" in site.refused(text + "settings: {prefixes: [ci]}\nrepositories: {ci: {type: file}}")
         assert f"created role r{number}" in site.apply(text, "--prune")
@@ -356,7 +356,7 @@ def test_with_release_0_4(make_node, tmp_path, between, old):
     node.start()
     if old == "cluster version":
         replace(node, binary(), hold=True)
-    site = Site(node, tmp_path / "home", between)
+    site = ConfigSite(node, tmp_path / "home", between)
     if old == "command line":
         os.remove(site.cli.program)
         os.symlink(next(r for r in RELEASES if r.version == "0.4.0").program, site.cli.program)

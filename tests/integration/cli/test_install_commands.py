@@ -6,7 +6,7 @@ import copy
 import pytest
 
 from client_habits import HABITS
-from client_trials import TRUST, Site, Trial
+from client_trials import TRUST, Trial, TrialNodes
 from conditions import KINDS
 from drivers import FORMATS
 from pantera import PASSWORD, USER
@@ -78,7 +78,7 @@ def _sites(tmp_path_factory):
     def site(sub_path):
         if sub_path not in made:
             config = {"single_port": True} | ({"base_path": sub_path} if sub_path else {})
-            made[sub_path] = Site(tmp_path_factory.mktemp("site"), config)
+            made[sub_path] = TrialNodes(tmp_path_factory.mktemp("site"), config)
         return made[sub_path]
 
     yield site

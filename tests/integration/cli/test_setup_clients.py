@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from client_habits import HABITS
-from client_trials import Site, Trial
+from client_trials import Trial, TrialNodes
 from conditions import KINDS
 from long_index import COMPRESSED, NOT_TEXT, publish_old_versions
 from pantera import ROOT, figure_of
@@ -21,7 +21,7 @@ NOT_RUN = {"apk", "mix", "pakx"}  # the tests have no source for these programs
 
 @pytest.fixture(name="site", scope="module")
 def _site(tmp_path_factory):
-    site = Site(tmp_path_factory.mktemp("site"))
+    site = TrialNodes(tmp_path_factory.mktemp("site"))
     yield site
     site.close()
 

@@ -1,15 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """An undo or a purge loses its leader in the middle. Every version stays whole, and the command finishes."""
-import contextlib
-import sqlite3
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from command_line import Cli
+from command_line import admin_cli
 from deletions import Deletions
 from drivers import FORMATS
 from pantera import Patient, wait_until
+from replicas import select
 
 KINDS = {kind.name: kind for kind in FORMATS}
 # Each package of npm and each image has a commit of its own. Maven's versions share theirs.
@@ -17,18 +16,17 @@ COUNTS = {"npm": 100, "docker": 100, "maven": 600}
 
 
 def number(node, query):
-    with contextlib.closing(sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)) as db:
-        return db.execute(query).fetchone()[0]
+    return select(node, query)[0][0]
 
 
-class Site:
+class LargeDeletion:
     """One deletion has all packages of the repository."""
 
-    def __init__(self, cluster, kind, home):
+    def __init__(self, cluster, kind):
         self.kind, self.leader = kind, cluster.leader()
         self.node = cluster.others(self.leader)[0]
         self.admin = Patient(self.node, token=self.node.admin().authorization[7:])
-        self.cli = Cli(home, f"http://127.0.0.1:{self.node.api_port}").login()
+        self.cli = admin_cli(self.node)
         self.admin.must("PUT", "/repositories/libs", {"repo": {"type": kind.name, "storage": "default"}})
         prefix = {"npm": "@corp/lib", "docker": "corp/lib", "maven": "corp.libs:lib"}[kind.name]
         self.packages = [f"{prefix}{n}" for n in range(COUNTS[kind.name])]
@@ -64,20 +62,20 @@ def finish(command):
 
 @pytest.mark.parametrize("kind", [KINDS["npm"], KINDS["docker"],
                                   pytest.param(KINDS["maven"], marks=pytest.mark.long)], ids=str)
-def test_an_undo_finishes_under_the_next_leader(cluster, tmp_path, kind):
-    site = Site(cluster, kind, tmp_path / "home")
-    finish(site.lose_leader_during("undo"))
-    assert site.files() == site.before
-    for package in site.packages:
-        assert kind.versions(site.admin, "libs", package) == {"1.0.0"}
-    site.cli("check")
+def test_an_undo_finishes_under_the_next_leader(cluster, kind):
+    large = LargeDeletion(cluster, kind)
+    finish(large.lose_leader_during("undo"))
+    assert large.files() == large.before
+    for package in large.packages:
+        assert kind.versions(large.admin, "libs", package) == {"1.0.0"}
+    large.cli("check")
 
 
-def test_a_purge_finishes_even_without_its_client(cluster, tmp_path):
-    site = Site(cluster, KINDS["maven"], tmp_path / "home")
-    command = site.lose_leader_during("purge")
+def test_a_purge_finishes_even_without_its_client(cluster):
+    large = LargeDeletion(cluster, KINDS["maven"])
+    command = large.lose_leader_during("purge")
     command.kill()
     command.communicate()
-    assert site.admin.api("POST", f"/deletions/{site.deletion}/undo", {}).status == 409
-    wait_until("no blob is left", lambda: number(site.node, "SELECT count(*) FROM blob") == 0)
-    assert Deletions(site.admin, "libs").sizes() == {"size": 0, "artifact_count": 0, "deleted_size": 0}
+    assert large.admin.api("POST", f"/deletions/{large.deletion}/undo", {}).status == 409
+    wait_until("no blob is left", lambda: number(large.node, "SELECT count(*) FROM blob") == 0)
+    assert Deletions(large.admin, "libs").sizes() == {"size": 0, "artifact_count": 0, "deleted_size": 0}

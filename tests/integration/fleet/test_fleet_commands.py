@@ -2,7 +2,7 @@
 """The command line shows the fleet, and a restore does not trust old inventories."""
 import pytest
 
-from backup_site import Site
+from backup_site import BackupSite
 from backups import wait_job
 from command_line import NOT_FOUND, Cli
 from fleet import Agent, FleetSite, agent_account, data_of, workload
@@ -71,7 +71,7 @@ def test_a_restored_inventory_counts_as_outdated(make_node, tmp_path):
 @pytest.mark.long
 def test_going_back_in_time_keeps_campaigns_and_names_later_agents(make_node, tmp_path):
     """`affected` would otherwise check only a part of a campaign, and say nothing of the rest."""
-    first = Site(make_node(), tmp_path / "backups")
+    first = BackupSite(make_node(), tmp_path / "backups")
     admin = first.admin
 
     def report(name, client):
@@ -95,7 +95,7 @@ def test_going_back_in_time_keeps_campaigns_and_names_later_agents(make_node, tm
     assert (campaign["iocCount"], campaign["totalReports"]) == (4, 3)
     wait_shipped(admin)
 
-    new = Site(make_node(), first.backups)
+    new = BackupSite(make_node(), first.backups)
     listed = new.cli()("backup", "restore", "backups", "--time", time, "--key-file",
                        f"{first.node.data}/cluster.key")
     new.sign_in()

@@ -2,7 +2,7 @@
 """An export and an import say what they do not bring back."""
 import pytest
 
-from backup_site import Site
+from backup_site import BackupSite
 from drivers import FORMATS
 
 pytestmark = pytest.mark.long
@@ -11,7 +11,7 @@ KINDS = {kind.name: kind for kind in FORMATS}
 
 @pytest.fixture(name="site")
 def _site(make_node, tmp_path):
-    return Site(make_node(), tmp_path / "backups")
+    return BackupSite(make_node(), tmp_path / "backups")
 
 
 def publish(site, name):

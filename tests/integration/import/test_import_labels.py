@@ -10,7 +10,7 @@ import urllib.parse
 
 import pytest
 
-from backup_site import Site
+from backup_site import BackupSite
 from deletions import Deletions
 from pantera import wait_until
 
@@ -185,7 +185,7 @@ def test_every_node_indexes_a_replaced_label(make_cluster):
 
 @pytest.mark.long
 def test_a_backup_has_the_labels(make_node, tmp_path):
-    first, new = (Site(make_node(), tmp_path / "backups") for _ in range(2))
+    first, new = (BackupSite(make_node(), tmp_path / "backups") for _ in range(2))
     send(first.admin, "files/bare")
     send(first.admin, "files/full", DATA)
     first.back_up()

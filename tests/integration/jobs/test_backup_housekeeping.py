@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from backup_site import Site
+from backup_site import BackupSite
 from backups import check, put_storage
 from deletions import delete_for_good
 from fake_clock import Clock
@@ -34,7 +34,7 @@ class Vault(SlowBucket):
         self.refusals = {}  # from a pattern for "METHOD key" to S3's code
 
     def site(self, node):
-        site = Site(node, f"{node.dir}/unused")
+        site = BackupSite(node, f"{node.dir}/unused")
         put_storage(site.admin, "backups", self.storage())
         return site
 
@@ -94,7 +94,7 @@ def key_of(vault, data, folder):
 
 @pytest.mark.long
 def test_an_archived_artifact_is_named_and_stops_no_job(make_node, vault, tmp_path):
-    site = Site(make_node({"storage": vault.storage(), "cache": {"bytes": 0}}), tmp_path / "backups")
+    site = BackupSite(make_node({"storage": vault.storage(), "cache": {"bytes": 0}}), tmp_path / "backups")
     site.admin.put("/files/cold", b"cold")
     site.admin.put("/files/warm", b"warm")
     site.back_up()

@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from backup_site import QUICK_GC, Site, objects, spoil
+from backup_site import QUICK_GC, BackupSite, objects, spoil
 from backups import put_storage
 from deletions import Deletions, delete_for_good
 from drivers import FORMATS
@@ -18,7 +18,7 @@ from pantera import ROOT, figure_of, wait_until
 
 @pytest.fixture
 def make_site(make_node, tmp_path):
-    return lambda: Site(make_node(config=QUICK_GC), tmp_path / "backups")
+    return lambda: BackupSite(make_node(config=QUICK_GC), tmp_path / "backups")
 
 
 @pytest.fixture

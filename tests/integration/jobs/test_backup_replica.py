@@ -8,7 +8,7 @@ from contextlib import closing
 
 import pytest
 
-from backup_site import Site, objects
+from backup_site import BackupSite, objects
 from backups import put_storage, wait_job
 from failing_bucket import FailingBucket
 from pantera import figure_of, wait_until
@@ -17,7 +17,7 @@ from upstream import Upstream
 
 @pytest.fixture
 def make_site(make_node, tmp_path):
-    return lambda: Site(make_node(), tmp_path / "backups")
+    return lambda: BackupSite(make_node(), tmp_path / "backups")
 
 
 def zero_root_page(path, table):

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from backup_site import QUICK_GC, Site, objects, spoil
+from backup_site import QUICK_GC, BackupSite, objects, spoil
 from deletions import Deletions
 from drivers import FORMATS
 from package_sequence import LONG_SEEDS, PackageSequence
@@ -144,12 +144,12 @@ class Sequence(PackageSequence):
 @pytest.mark.parametrize("seed, steps", [
     (0, 6), *(pytest.param(seed, 40, marks=pytest.mark.long) for seed in LONG_SEEDS)])
 def test_complete_backups_restore(make_node, tmp_path, seed, steps):
-    sequence = Sequence(Site(make_node(config=QUICK_GC), tmp_path / "backups"), seed)
+    sequence = Sequence(BackupSite(make_node(config=QUICK_GC), tmp_path / "backups"), seed)
     sequence.run(steps)
     complete = sequence.complete()
     assert complete
     sequence.site.node.kill()
     for name in complete:
-        new = Site(make_node(config=QUICK_GC), tmp_path / "backups")
+        new = BackupSite(make_node(config=QUICK_GC), tmp_path / "backups")
         sequence.assert_restores(name, new)
         new.node.kill()

@@ -6,14 +6,14 @@ import subprocess
 
 import pytest
 
-from backup_site import QUICK_GC, Site, objects
+from backup_site import QUICK_GC, BackupSite, objects
 from backups import put_storage
 from pantera import ROOT, binary
 
 
 @pytest.fixture
 def site(make_node, tmp_path):
-    return Site(make_node(config=QUICK_GC), tmp_path / "backups")
+    return BackupSite(make_node(config=QUICK_GC), tmp_path / "backups")
 
 
 def test_server_accepts_the_variables_of_the_command_line(site):
@@ -68,7 +68,7 @@ def test_check_names_the_storage_that_it_cannot_read(site, tmp_path):
 def test_restore_says_what_to_do(site, make_node, tmp_path):
     site.back_up()
     site.back_up(metadata_only=True)
-    new = Site(make_node(), site.backups)
+    new = BackupSite(make_node(), site.backups)
     cli = new.cli()
     key = tmp_path / "cluster.key"
     key.touch()  # what the shell leaves when --print-cluster-key fails

@@ -5,7 +5,7 @@ import pathlib
 
 import pytest
 
-from backup_site import QUICK_GC, Site
+from backup_site import QUICK_GC, BackupSite
 from disks import fill
 
 pytestmark = pytest.mark.long
@@ -13,7 +13,7 @@ pytestmark = pytest.mark.long
 
 @pytest.fixture(name="site")
 def _site(make_node, small_disk):
-    site = Site(make_node(config=QUICK_GC), pathlib.Path(small_disk(40)))
+    site = BackupSite(make_node(config=QUICK_GC), pathlib.Path(small_disk(40)))
     for _ in range(3):
         site.admin.put("/files/a", os.urandom(9 << 20))
         site.back_up()

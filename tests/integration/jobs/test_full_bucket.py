@@ -6,7 +6,7 @@ from contextlib import closing
 
 import pytest
 
-from backup_site import QUICK_GC, Site
+from backup_site import QUICK_GC, BackupSite
 from backups import put_storage
 from compat_releases import RELEASES
 from deletions import Deletions, delete_for_good
@@ -35,7 +35,7 @@ def _make_site(make_node, tmp_path):
     def make_site(server, **backup):
         config = {**QUICK_GC, "storage": server.storage(), "backup": backup,
                   "secrets": {"key_file": str(tmp_path / "key")}}
-        return Site(make_node(config=config), tmp_path / "backups")
+        return BackupSite(make_node(config=config), tmp_path / "backups")
     return make_site
 
 

@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from backup_site import Site, objects
+from backup_site import BackupSite, objects
 from backups import put_storage
 from fake_clock import Clock
 from ownership import wait_renewals
@@ -123,7 +123,7 @@ def test_a_restore_says_that_the_log_has_moved(place):
 def test_a_restore_says_that_the_cluster_outlived_its_log(place, tmp_path):
     clock = Clock(tmp_path)
     clock.set("-3d")
-    first = Site(place.make_node(place.config, clock.env), tmp_path / "backups")
+    first = BackupSite(place.make_node(place.config, clock.env), tmp_path / "backups")
     place.write(first, "a")
     first.node.stop()
     later = place.make_node(place.config | {"backup": {}}, start=False)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Readers of events, webhooks and the audit log after a restore."""
-from backup_site import Site
+from backup_site import BackupSite
 from event_stream import Listener
 from pantera import wait_until
 from replicas import change_replica
@@ -19,7 +19,7 @@ def summary(events):
 
 
 def test_readers_miss_nothing_after_each_restore_of_a_backup(make_node, tmp_path):
-    site = first = Site(make_node(LOOPBACK), tmp_path / "backups")
+    site = first = BackupSite(make_node(LOOPBACK), tmp_path / "backups")
     with Receiver() as receiver:
         first.admin.must("PUT", "/webhooks/ci", {"url": receiver.url})
         first.admin.put("/files/kept", b"kept")
@@ -29,7 +29,7 @@ def test_readers_miss_nothing_after_each_restore_of_a_backup(make_node, tmp_path
             for number in range(10):
                 site.admin.put(f"/files/undone/{number}", b"undone")
             last_id = events_after(site, 0)[-1]["id"]
-            site = Site(make_node(LOOPBACK), tmp_path / "backups")
+            site = BackupSite(make_node(LOOPBACK), tmp_path / "backups")
             site.restore(first)
             listener = Listener([site.node], site.admin.authorization, last_id=str(last_id))
             site.admin.put(f"/files/{name}", b"new")

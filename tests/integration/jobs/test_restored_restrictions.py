@@ -6,7 +6,7 @@ import hashlib
 
 import pytest
 
-from backup_site import Site
+from backup_site import BackupSite
 from drivers import FORMATS
 from pantera import PASSWORD, Client, Node, wait_until
 from people import Person, new_token, totp
@@ -75,7 +75,7 @@ def incident_fixture(tmp_path_factory):
     node = Node(str(folder / "node"))
     with contextlib.ExitStack() as stack:
         stack.callback(node.kill)
-        yield Incident(Site(node.start(), folder / "backups"))
+        yield Incident(BackupSite(node.start(), folder / "backups"))
 
 
 def go_back(new, first, time, *options):
@@ -87,7 +87,7 @@ def go_back(new, first, time, *options):
 
 
 def test_restrictions_are_listed_and_applied_again(incident, make_node):
-    new = Site(make_node(), incident.site.backups)
+    new = BackupSite(make_node(), incident.site.backups)
     assert go_back(new, incident.site, incident.time, "--dry-run") == UNDONE
     assert new.admin.api("GET", "/repositories/libs").status == 404
 
@@ -103,7 +103,7 @@ def test_restrictions_are_listed_and_applied_again(incident, make_node):
 
 
 def test_the_operator_can_decline(incident, make_node):
-    new = Site(make_node(), incident.site.backups)
+    new = BackupSite(make_node(), incident.site.backups)
     assert go_back(new, incident.site, incident.time, "--no-reapply") == UNDONE
     assert incident.statuses(new.node) == dict.fromkeys(incident.ended, 200)
     incident.later_token.at(new.node).get("/libs/good", 401)
@@ -113,7 +113,7 @@ def test_the_operator_can_decline(incident, make_node):
 
 @pytest.mark.long
 def test_secrets_that_a_later_key_has_sealed_are_usable(make_node, tmp_path):
-    first = Site(make_node(), tmp_path / "backups")
+    first = BackupSite(make_node(), tmp_path / "backups")
     (deb,) = [kind for kind in FORMATS if kind.name == "deb"]
     keys = "/repositories/apt/signing-keys"
     first.put_repository("apt", "deb")
@@ -131,7 +131,7 @@ def test_secrets_that_a_later_key_has_sealed_are_usable(make_node, tmp_path):
     first.sign_in()
     wait_shipped(first.admin)
 
-    new = Site(make_node(), first.backups)
+    new = BackupSite(make_node(), first.backups)
     assert "the key that signs tokens was replaced" in go_back(new, first, time)
     assert old_session.at(new.node).api("GET", "/auth/me").status == 401
     assert person.sign_in(new.node).status == 401
@@ -148,7 +148,7 @@ def test_secrets_that_a_later_key_has_sealed_are_usable(make_node, tmp_path):
 
 @pytest.mark.long
 def test_what_a_too_early_restore_has_lost_is_not_taken_for_revoked(make_node, tmp_path):
-    first = Site(make_node(), tmp_path / "backups")
+    first = BackupSite(make_node(), tmp_path / "backups")
     first.admin.put_user("old", roles=["reader"])
     first.admin.put("/files/early", b"early")  # Without a file, the restore takes the new storage.
     start_shipping(first)
@@ -162,7 +162,7 @@ def test_what_a_too_early_restore_has_lost_is_not_taken_for_revoked(make_node, t
     wait_shipped(first.admin)
     first.node.kill()
 
-    second = Site(make_node(), first.backups)
+    second = BackupSite(make_node(), first.backups)
     go_back(second, first, too_early, "--keep-storages")
     second.sign_in()
     second.admin.must("DELETE", "/users/old")
@@ -170,7 +170,7 @@ def test_what_a_too_early_restore_has_lost_is_not_taken_for_revoked(make_node, t
     wait_shipped(second.admin)
     second.node.kill()
 
-    third = Site(make_node(), first.backups)
+    third = BackupSite(make_node(), first.backups)
     assert [text.partition(";")[0] for text in go_back(third, first, right, "--keep-storages")] == [
         "user 'old' was deleted", "after an earlier restore, the audit log had role.delete of 'developer'",
         "user 'fired' was deleted"]

@@ -16,7 +16,7 @@ from dataclasses import dataclass
 import pytest
 
 import upgrades
-from backup_site import QUICK_GC, Site
+from backup_site import QUICK_GC, BackupSite
 from backups import put_storage
 from drivers import FORMATS
 from failing_bucket import FailingBucket
@@ -76,7 +76,7 @@ def rfc3339(ms):
     return time.isoformat(timespec="milliseconds") + "Z"
 
 
-class BucketSite(Site):
+class BucketSite(BackupSite):
     def __init__(self, node, bucket):
         self.node = node
         self.sign_in()

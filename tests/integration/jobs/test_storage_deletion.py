@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from backup_site import Site
+from backup_site import BackupSite
 from pantera import wait_until
 from slow_bucket import SlowBucket
 from upgrades import TODAY, replace, run_release
@@ -12,7 +12,7 @@ from upgrades import TODAY, replace, run_release
 
 @pytest.fixture(name="site")
 def _site(make_node, tmp_path):
-    return Site(make_node(), tmp_path / "backups")
+    return BackupSite(make_node(), tmp_path / "backups")
 
 
 def folder(site, name):
@@ -100,7 +100,7 @@ def test_an_upgrade_brings_hidden_storages_back(make_node, tmp_path):
     node = make_node(start=False)
     run_release(node, "0.4.0")
     node.start()
-    site = Site(node, tmp_path / "backups")
+    site = BackupSite(node, tmp_path / "backups")
     leave_a_file(site, "hidden")
     site.admin.must("DELETE", "/storages/hidden")
     leave_a_file(site, "own", "/repositories/own")

@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from backup_site import QUICK_GC, Site, objects
+from backup_site import QUICK_GC, BackupSite, objects
 from deletions import delete_for_good
 from panguard import ask
 from pantera import figure_of, wait_until
@@ -50,7 +50,7 @@ def test_a_clone_is_silent_and_both_stop_deleting_until_one_takes_over(place):
         node = snapshot(place, first, **NO_LOG, http_client=first.node.config["http_client"],
                         mail={"url": f"smtp://127.0.0.1:{receiver.server_port}", "from": "p@example.org"})
         first.admin.put("/files/later", b"later")
-        clone = Site(node.start(), first.backups)
+        clone = BackupSite(node.start(), first.backups)
         clone.admin.put("/files/of-clone", b"of-clone")
         for site, name in ((clone, "a"), (first, "b")):
             wait_claims(site, "disputed")
@@ -111,7 +111,7 @@ def test_a_cluster_gets_its_log_back_from_one_that_ran_while_it_was_stopped(plac
     if kind == "clone":
         node = place.make_node(config=place.config, start=False)
         shutil.copytree(first.node.data, node.data)
-        second = Site(node.start(), first.backups)
+        second = BackupSite(node.start(), first.backups)
     else:
         second = place.site()
         restore(second, "--keep-storages")

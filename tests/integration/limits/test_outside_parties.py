@@ -4,6 +4,7 @@
 import http.client
 import json
 import time
+from contextlib import closing
 
 import pytest
 
@@ -17,12 +18,12 @@ from upstream import Upstream
 WAITING = 24  # requests; more than a node has threads for short work
 
 
-class World:
+class DependentSite:
     """A node with one worker. `party` passes requests on to `upstream` until it hangs."""
 
     def __init__(self, make_node, folder):
         self.upstream, self.names, self.sent = Upstream(), NameServer(folder), []
-        self.port = int(self.upstream.url.rstrip("/").rpartition(":")[2])
+        self.port = self.upstream.port
         self.party = FaultProxy(self.port)
         self.address = f"127.0.0.1:{self.party.port}"
         config = {
@@ -48,74 +49,73 @@ class World:
             resource.close()
 
 
-@pytest.fixture(name="world")
-def fixture_world(make_node, tmp_path):
-    world = World(make_node, tmp_path)
-    yield world
-    world.close()
+@pytest.fixture
+def site(make_node, tmp_path):
+    with closing(DependentSite(make_node, tmp_path)) as made:
+        yield made
 
 
 # Each of these makes the node depend on a party, and returns a function that sends request N to that party.
 
 
-def name_server(world, _request):
-    world.names.silent.touch()
-    put_proxy(world.admin, "far", f"http://far.test:{world.port}")  # tries the remote, and gives up
-    return lambda n: world.send("GET", f"/far/{n}")
+def name_server(site, _request):
+    site.names.silent.touch()
+    put_proxy(site.admin, "far", f"http://far.test:{site.port}")  # tries the remote, and gives up
+    return lambda n: site.send("GET", f"/far/{n}")
 
 
-def s3_store(world, request):
+def s3_store(site, request):
     s3 = request.getfixturevalue("s3")
-    world.party.target_port = s3.port
-    world.admin.must("PUT", "/storages/far", s3.storage("hangs", f"http://{world.address}"))
-    world.admin.put_repo("far", "far")
-    return lambda n: world.send("PUT", f"/far/{n}", [n] * 10000)
+    site.party.target_port = s3.port
+    site.admin.must("PUT", "/storages/far", s3.storage("hangs", f"http://{site.address}"))
+    site.admin.put_repo("far", "far")
+    return lambda n: site.send("PUT", f"/far/{n}", [n] * 10000)
 
 
-def upstream(world, _request):
-    put_proxy(world.admin, "far", f"http://{world.address}")
-    return lambda n: world.send("GET", f"/far/{n}")
+def upstream(site, _request):
+    put_proxy(site.admin, "far", f"http://{site.address}")
+    return lambda n: site.send("GET", f"/far/{n}")
 
 
-def directory(world, _request):
-    config = {"url": f"ldap://{world.address}", "user-base": "o=x", "bind-dn": "cn=a", "bind-password": "b"}
-    world.admin.must("POST", "/auth-providers", {"type": "ldap", "config": config})
-    return lambda n: world.send("POST", "/api/v1/auth/token", {"name": f"user{n}", "pass": PASSWORD})
+def directory(site, _request):
+    config = {"url": f"ldap://{site.address}", "user-base": "o=x", "bind-dn": "cn=a", "bind-password": "b"}
+    site.admin.must("POST", "/auth-providers", {"type": "ldap", "config": config})
+    return lambda n: site.send("POST", "/api/v1/auth/token", {"name": f"user{n}", "pass": PASSWORD})
 
 
-def oidc(world, _request):
-    config = {"issuer": f"http://{world.address}", "client-id": "a", "client-secret": "b"}
+def oidc(site, _request):
+    config = {"issuer": f"http://{site.address}", "client-id": "a", "client-secret": "b"}
     config["callback-urls"] = [CALLBACK]
-    world.admin.must("POST", "/auth-providers", {"type": "oidc", "config": config})
-    return lambda _: world.send("GET", f"/api/v1/auth/providers/oidc/redirect?callback_url={CALLBACK}")
+    site.admin.must("POST", "/auth-providers", {"type": "oidc", "config": config})
+    return lambda _: site.send("GET", f"/api/v1/auth/providers/oidc/redirect?callback_url={CALLBACK}")
 
 
-def mail(world, _request):
+def mail(site, _request):
     for n in range(WAITING):
-        world.admin.must("PUT", f"/users/user{n}", {"pass": PASSWORD, "email": f"{n}@example.org"})
-    return lambda n: world.send("POST", "/panguard/api/auth/forgot-password", {"email": f"{n}@example.org"})
+        site.admin.must("PUT", f"/users/user{n}", {"pass": PASSWORD, "email": f"{n}@example.org"})
+    return lambda n: site.send("POST", "/panguard/api/auth/forgot-password", {"email": f"{n}@example.org"})
 
 
-def webhook(world, _request):
-    world.admin.must("PUT", "/webhooks/far", {"url": f"http://{world.address}"})
-    return lambda _: world.send("POST", "/api/v1/webhooks/far/test")
+def webhook(site, _request):
+    site.admin.must("PUT", "/webhooks/far", {"url": f"http://{site.address}"})
+    return lambda _: site.send("POST", "/api/v1/webhooks/far/test")
 
 
 @pytest.mark.parametrize("depend_on", [name_server, s3_store, upstream, directory, oidc, mail, webhook])
-def test_a_node_answers_while_a_party_hangs(world, request, depend_on):
-    admin = world.admin
+def test_a_node_answers_while_a_party_hangs(site, request, depend_on):
+    admin = site.admin
     admin.put_user("local")
     admin.put_repo("hosted")
-    put_proxy(admin, "near", world.upstream.url)
+    put_proxy(admin, "near", site.upstream.url)
     admin.get("/near/file")
-    ask = depend_on(world, request)
-    earlier = set(world.party.connections)
-    world.party.set_mode("hang")
+    ask = depend_on(site, request)
+    earlier = set(site.party.connections)
+    site.party.set_mode("hang")
     for n in range(WAITING):
         ask(n)
 
     def hanging():
-        return set(world.names.asked()) | (world.party.connections - earlier)
+        return set(site.names.asked()) | (site.party.connections - earlier)
 
     def lasting():
         """A connection from the set-up can appear late, and closes again at once."""
@@ -124,40 +124,40 @@ def test_a_node_answers_while_a_party_hangs(world, request, depend_on):
         return seen & hanging()
 
     calls = wait_until("a call that hangs", lasting)
-    Client(world.node).get("/.ready")
-    Client(world.node).login("local")
+    Client(site.node).get("/.ready")
+    Client(site.node).login("local")
     assert admin.repo("GET", "/near/file").body == b"cached"
     assert calls & hanging(), "the answers came only after the node had given up on the party"
-    assert world.upstream.count("file") == 1
+    assert site.upstream.count("file") == 1
     admin.put("/hosted/file", b"new")
     short = 'pantera_work_jobs{queue="short"'
     wait_until("no short work waits for the party", lambda: figure_of(admin, short) == 0, seconds=5)
 
 
 @pytest.mark.long
-def test_requests_share_a_lookup_and_can_leave_it(world):
-    ask = name_server(world, None)
+def test_requests_share_a_lookup_and_can_leave_it(site):
+    ask = name_server(site, None)
     for n in range(3):
         ask(n)
-    assert {c.getresponse().status for c in world.sent} <= {502, 503, 504}
-    assert world.names.asked() == ["far.test"]
-    assert figure_of(Client(world.node), "pantera_upstream_failures_total") > 0
-    assert world.node.stop() == 0
-    assert "without waiting" not in world.node.tail()
+    assert {c.getresponse().status for c in site.sent} <= {502, 503, 504}
+    assert site.names.asked() == ["far.test"]
+    assert figure_of(Client(site.node), "pantera_upstream_failures_total") > 0
+    assert site.node.stop() == 0
+    assert "without waiting" not in site.node.tail()
 
 
-def test_names_resolve_again_after_an_outage(world):
-    name_server(world, None)
-    world.send("GET", "/far/file")
-    world.names.silent.unlink()
-    assert world.sent[0].getresponse().read() == b"cached"
-    put_proxy(world.admin, "wrong", f"http://unknown.test:{world.port}")
-    assert b"Could not resolve host: unknown.test" in world.admin.repo("GET", "/wrong/file").body
+def test_names_resolve_again_after_an_outage(site):
+    name_server(site, None)
+    site.send("GET", "/far/file")
+    site.names.silent.unlink()
+    assert site.sent[0].getresponse().read() == b"cached"
+    put_proxy(site.admin, "wrong", f"http://unknown.test:{site.port}")
+    assert b"Could not resolve host: unknown.test" in site.admin.repo("GET", "/wrong/file").body
 
 
-def test_only_the_name_of_an_http_proxy_is_resolved(world, make_node):
-    node = make_node(env=world.names.env | {"no_proxy": "", "http_proxy": f"proxy.test:{world.port}"})
-    world.upstream.add("http://unknown.test/file", b"passed on")
+def test_only_the_name_of_an_http_proxy_is_resolved(site, make_node):
+    node = make_node(env=site.names.env | {"no_proxy": "", "http_proxy": f"proxy.test:{site.port}"})
+    site.upstream.add("http://unknown.test/file", b"passed on")
     put_proxy(node.admin(), "far", "http://unknown.test")
     assert settled(node.admin(), "/far/file").body == b"passed on"
-    assert set(world.names.asked()) == {"proxy.test"}
+    assert set(site.names.asked()) == {"proxy.test"}

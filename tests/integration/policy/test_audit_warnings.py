@@ -2,14 +2,12 @@
 """Old or missing advisories give a warning that the user sees, and the build goes on."""
 
 import time
-from contextlib import closing
 
 import pytest
 
 import php_kit
 from client_habits import Dotnet
 from download_record import affected
-from format_bench import Bench
 from nuget_kit import nupkg
 from osv_feeds import osv_record, osv_zip
 from pantera import PASSWORD, USER, import_file, wait_until
@@ -70,11 +68,9 @@ def test_dotnet_warns_and_restores(bench, tmp_path):
 
 
 @pytest.fixture
-def new_bench(make_node):
+def new_bench(make_bench):
     """Its node has never had advisories."""
-    node = make_node()
-    with closing(Bench(node, node.admin())) as made:
-        yield made
+    return make_bench()
 
 
 def import_record(bench, name, ecosystem):

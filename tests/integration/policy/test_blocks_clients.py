@@ -13,7 +13,7 @@ import uuid
 
 import pytest
 
-from command_line import Cli
+from command_line import admin_cli
 from go_kit import escape, module_zip
 from gradle_kit import gradle
 from helm_kit import chart
@@ -30,18 +30,24 @@ REASON = "steals tokens, INC-4711"
 ROLES = ("hosted", "proxy", "group")
 
 
-class Site:
-    """A node, its administrator's command line, and a second node that is the upstream of its proxies."""
+@pytest.fixture(scope="module")
+def origin(tmp_path_factory):
+    """A second node, which is the upstream of the proxies."""
+    node = Node(str(tmp_path_factory.mktemp("origin"))).start()
+    yield node
+    node.stop()
 
-    def __init__(self, folder):
-        self.node, self.origin = Node(str(folder / "node")).start(), Node(str(folder / "origin")).start()
-        self.admin = self.node.admin()
-        self.cli = Cli(folder / "cli", f"http://127.0.0.1:{self.node.api_port}").login()
-        self.host = f"127.0.0.1:{self.node.port}"
 
-    def create(self, kind, remote_path):
-        """Makes KIND-hosted on both nodes, KIND-proxy, and KIND-group. Returns where to publish."""
-        remote = {"url": f"http://127.0.0.1:{self.origin.port}{remote_path}"}
+@pytest.fixture(scope="module")
+def create(admin, origin):
+    """create(KIND, remote_path) makes KIND-hosted on both nodes, KIND-proxy, and KIND-group. It returns
+    where to publish."""
+    cli = admin_cli(admin.node)
+    cli("role", "put", "anonymous", *(f"go-{role}=read" for role in ROLES))  # go signs in only over TLS
+    cli("role", "enable", "anonymous")
+
+    def make(kind, remote_path):
+        remote = {"url": f"http://127.0.0.1:{origin.port}{remote_path}"}
         remote |= {"username": USER, "password": PASSWORD}
         hosted = {"type": kind, "storage": "default"}
         repositories = {
@@ -50,34 +56,28 @@ class Site:
             "proxy": {"type": f"{kind}-proxy", "storage": "default", "remotes": [remote]},
             "group": {"type": f"{kind}-group", "members": [f"{kind}-empty", f"{kind}-proxy"]},
         }
-        self.origin.admin().must("PUT", f"/repositories/{kind}-hosted", {"repo": hosted})
+        origin.admin().must("PUT", f"/repositories/{kind}-hosted", {"repo": hosted})
         for role, repo in repositories.items():
-            self.admin.must("PUT", f"/repositories/{kind}-{role}", {"repo": repo})
-        return self.admin, self.origin.admin()
+            admin.must("PUT", f"/repositories/{kind}-{role}", {"repo": repo})
+        return admin, origin.admin()
 
-    def block(self, *words):
-        said = self.cli("block", "add", *words, "--reason", REASON)
-        assert re.search(r"matches [1-9]", said), said
-
-    def remove_blocks(self):
-        for block in self.admin.must("GET", "/blocks?size=100")["items"]:
-            self.admin.must("DELETE", f"/blocks/{block['id']}")
+    return make
 
 
-@pytest.fixture(scope="module", name="shared")
-def _shared(tmp_path_factory):
-    site = Site(tmp_path_factory.mktemp("site"))
-    site.cli("role", "put", "anonymous", *(f"go-{role}=read" for role in ROLES))  # go signs in only over TLS
-    site.cli("role", "enable", "anonymous")
-    yield site
-    site.node.stop()
-    site.origin.stop()
+@pytest.fixture(autouse=True)
+def no_block_stays(bench):
+    yield
+    remove_blocks(bench)
 
 
-@pytest.fixture(name="site")
-def _site(shared):
-    yield shared
-    shared.remove_blocks()
+def block(bench, *words):
+    said = bench.cli("block", "add", *words, "--reason", REASON)
+    assert re.search(r"matches [1-9]", said), said
+
+
+def remove_blocks(bench):
+    for item in bench.admin.must("GET", "/blocks?size=100")["items"]:
+        bench.admin.must("DELETE", f"/blocks/{item['id']}")
 
 
 def run(*command, ok=True, **options):
@@ -92,10 +92,10 @@ def token_of(client):
 
 
 @pytest.fixture(scope="module", name="npm_packages")
-def _npm_packages(shared, tmp_path_factory):
+def _npm_packages(create, tmp_path_factory):
     folder = tmp_path_factory.mktemp("npm")
     run("npm", "pack", "ms@2.1.2", "ms@2.1.3", cwd=folder)
-    for client in shared.create("npm", "/npm-hosted"):
+    for client in create("npm", "/npm-hosted"):
         url = f"http://127.0.0.1:{client.node.port}/npm-hosted"
         for version in ("2.1.2", "2.1.3"):
             Home(folder, url, token_of(client)).npm("publish", str(folder / f"ms-{version}.tgz"))
@@ -105,8 +105,8 @@ def _npm_packages(shared, tmp_path_factory):
     ("role", "written"), zip(ROLES, ("npm:ms@2.1.3", "pkg:npm/ms@2.1.3", "npm:ms@^2.1.3"), strict=True)
 )
 @pytest.mark.usefixtures("npm_packages")
-def test_npm(site, tmp_path, role, written):
-    url, token = f"http://{site.host}/npm-{role}", token_of(site.admin)
+def test_npm(bench, tmp_path, role, written):
+    url, token = f"http://{bench.host}/npm-{role}", token_of(bench.admin)
     warm, cold = Home(tmp_path / "warm", url, token), Home(tmp_path / "cold", url, token)
 
     def install(home):
@@ -116,20 +116,20 @@ def test_npm(site, tmp_path, role, written):
 
     locked = install(warm)
     assert warm.has(locked, "ms") == "2.1.3"
-    site.block(written)
+    block(bench, written)
     assert [home.has(install(home), "ms") for home in (warm, cold)] == ["2.1.2", "2.1.2"]
     assert REASON in cold.npm("ci", cwd=locked, ok=False).said
-    site.block("npm:ms")
+    block(bench, "npm:ms")
     assert REASON in warm.npm("install", "ms", cwd=warm.project(), ok=False).said
 
 
 @pytest.fixture(scope="module", name="python")
-def _python(shared, tmp_path_factory):
+def _python(create, tmp_path_factory):
     folder = tmp_path_factory.mktemp("python")
     tools = Tools(folder)
     for version in ("4.11.0", "4.12.2"):
         run(sys.executable, "-m", "pip", "download", "--no-deps", f"typing_extensions=={version}", cwd=folder)
-    for client in shared.create("pypi", "/pypi-hosted/simple"):
+    for client in create("pypi", "/pypi-hosted/simple"):
         tools.uv_publish(f"http://127.0.0.1:{client.node.port}/pypi-hosted/", *map(str, folder.glob("*.whl")))
     return tools
 
@@ -147,19 +147,19 @@ def _python(shared, tmp_path_factory):
         strict=True,
     ),
 )
-def test_python(site, python, tmp_path, program, role, written):
+def test_python(bench, python, tmp_path, program, role, written):
     def install(cache, status=0):
         target = str(tmp_path / uuid.uuid4().hex)
         options = ("--cache-dir", str(tmp_path / cache), "--target", target)
-        options += ("--index-url", index(site.node, f"pypi-{role}"))
+        options += ("--index-url", index(bench.node, f"pypi-{role}"))
         options += ("--trusted-host", "127.0.0.1")  # pip caches plain HTTP only for a trusted host
         said = python.run(*program, "install", *options, "typing_extensions", status=status)
         return said if status else python.installed(target)["typing_extensions"]
 
     assert install("warm") == "4.12.2"
-    site.block(written)
+    block(bench, written)
     assert [install("warm"), install("cold")] == ["4.11.0", "4.11.0"]
-    site.block("pypi:typing_extensions")
+    block(bench, "pypi:typing_extensions")
     assert re.search("from versions: none|there are no versions", install("warm", status=1))
 
 
@@ -168,8 +168,8 @@ POM = """<project><modelVersion>4.0.0</modelVersion><groupId>org.example</groupI
 
 
 @pytest.fixture(scope="module", name="jars")
-def _jars(shared):
-    for client in shared.create("maven", "/maven-hosted"):
+def _jars(create):
+    for client in create("maven", "/maven-hosted"):
         for version in ("1.9", "1.10"):
             base = f"/maven-hosted/org/example/lib/{version}/lib-{version}"
             more = f"<packaging>pom</packaging><properties><lib>{version}</lib></properties>"
@@ -188,12 +188,12 @@ MAVEN_BLOCKS = list(
 
 @pytest.mark.parametrize(("role", "written"), MAVEN_BLOCKS)
 @pytest.mark.usefixtures("jars")
-def test_maven(site, tmp_path, role, written):
+def test_maven(bench, tmp_path, role, written):
     """The range is that of a parent, which mvn resolves without any plugin."""
     (tmp_path / "settings.xml").write_text(
         f"<settings><servers><server><id>p</id><username>{USER}</username><password>{PASSWORD}</password>"
         "</server></servers><mirrors><mirror><id>p</id><mirrorOf>*</mirrorOf>"
-        f"<url>http://{site.host}/maven-{role}</url></mirror></mirrors></settings>"
+        f"<url>http://{bench.host}/maven-{role}</url></mirror></mirrors></settings>"
     )
 
     def resolve(cache, version, *options, ok=True):
@@ -204,7 +204,7 @@ def test_maven(site, tmp_path, role, written):
         return run(*command, "validate", ok=ok, cwd=tmp_path, env={**os.environ, "MAVEN_OPTS": QUICK})
 
     assert "takes 1.10" in resolve("warm", "[1,2)")
-    site.block(written)
+    block(bench, written)
     assert "takes 1.9" in resolve("warm", "[1,2)", "-U")
     assert REASON in resolve("cold", "1.10", ok=False)
     assert "takes 1.9" in resolve("cold", "[1,2)")
@@ -220,51 +220,48 @@ GRADLE = """project(':{role}') {{
 
 
 @pytest.mark.usefixtures("jars")
-def test_gradle(site, tmp_path):
+def test_gradle(bench, tmp_path):
     """One build has a project for each repository, because Gradle is slow to start."""
     warm, cold = tmp_path / "warm", tmp_path / "cold"
     for folder in (warm, cold):
         folder.mkdir()
         (folder / "settings.gradle").write_text("include 'hosted', 'proxy', 'group'\n")
-        (folder / "build.gradle").write_text(
-            "".join(
-                GRADLE.format(role=role, url=f"http://{site.host}/maven-{role}", user=USER, password=PASSWORD)
-                for role in ROLES
-            )
-        )
+        (folder / "build.gradle").write_text("".join(
+            GRADLE.format(role=role, url=f"http://{bench.host}/maven-{role}", user=USER, password=PASSWORD)
+            for role in ROLES))
     assert gradle(warm, "show", "-Pwish=1.+").count("lib-1.10.jar") == 3
-    site.block("gradle:org.example:lib:1.10")
+    block(bench, "gradle:org.example:lib:1.10")
     assert gradle(warm, "show", "-Pwish=1.+", "--refresh-dependencies").count("lib-1.9.jar") == 3
     said = gradle(cold, "show", "-Pwish=1.10", "--continue", ok=False)
     assert said.count("What went wrong") == 3 and said.count(REASON) >= 3, said
     assert gradle(cold, "show", "-Pwish=1.+").count("lib-1.9.jar") == 3
 
 
-def test_go(site, tmp_path):
+def test_go(bench, create, tmp_path):
     module = "example.com/Team/lib"
-    for client in site.create("go", "/go-hosted"):
+    for client in create("go", "/go-hosted"):
         for version in ("v1.9.0", "v1.10.0"):
             client.put(f"/go-hosted/{escape(module)}/@v/{version}.zip", module_zip(module, version))
 
     def get(role, cache, version, ok=True):
         (tmp_path / "go.mod").write_text("module example.com/app\n\ngo 1.19\n")
-        env = {"GOPROXY": f"http://{site.host}/go-{role}", "GONOSUMDB": "*", "GOFLAGS": "-modcacherw"}
+        env = {"GOPROXY": f"http://{bench.host}/go-{role}", "GONOSUMDB": "*", "GOFLAGS": "-modcacherw"}
         env |= {"GOPATH": str(tmp_path / role / cache), "GOTOOLCHAIN": "local", "GOWORK": "off"}
         return run("go", "get", f"{module}@{version}", ok=ok, cwd=tmp_path, env={**os.environ, **env})
 
     forms = (f"go:{module}@v1.10.0", f"pkg:golang/{module}@v1.10.0", f"go:{escape(module)}@v1.10")
     for role, written in zip(ROLES, forms, strict=True):
         assert f"added {module} v1.10.0" in get(role, "warm", "latest")
-        site.block(written)
+        block(bench, written)
         for cache in ("warm", "cold"):
             assert f"added {module} v1.9.0" in get(role, cache, "latest")
         assert REASON in get(role, "cold", "v1.10.0", ok=False)
-        site.remove_blocks()
+        remove_blocks(bench)
 
 
 @pytest.mark.long
-def test_helm(site, tmp_path):
-    for client in site.create("helm", "/helm-hosted"):
+def test_helm(bench, create, tmp_path):
+    for client in create("helm", "/helm-hosted"):
         for version in ("1.9.0", "1.10.0+build.5"):
             client.put(f"/helm-hosted/lib-{version}.tgz", chart("lib", version))
 
@@ -273,21 +270,20 @@ def test_helm(site, tmp_path):
         return run(helm_program(), *words, ok=ok, cwd=tmp_path, env={**os.environ, **env})
 
     for role, written in zip(ROLES, ("helm:lib@1.10.0", "helm:lib@~1.10", "helm:lib@>1.9"), strict=True):
-        helm(
-            "repo", "add", role, f"http://{site.host}/helm-{role}", "--username", USER, "--password", PASSWORD
-        )
+        url = f"http://{bench.host}/helm-{role}"
+        helm("repo", "add", role, url, "--username", USER, "--password", PASSWORD)
         assert "version: 1.10.0" in helm("show", "chart", f"{role}/lib")
-        site.block(written)
+        block(bench, written)
         shutil.rmtree(tmp_path / "CACHE/content", ignore_errors=True)  # where Helm 4 keeps charts
         assert REASON in helm("pull", f"{role}/lib", ok=False)  # its copy of the index still has the version
         helm("repo", "update", role)
         assert "version: 1.9.0" in helm("show", "chart", f"{role}/lib")
-        site.remove_blocks()
+        remove_blocks(bench)
 
 
-def test_skopeo(site, tmp_path):
+def test_skopeo(bench, create, tmp_path):
     skopeo = Skopeo(tmp_path)
-    clients = site.create("docker", "")
+    clients = create("docker", "")
     for tag in ("1.9", "1.10"):
         skopeo.make_image("made", tag, size=1000)
         for client, name in zip(clients, ("docker-hosted/app", "app"), strict=True):
@@ -295,35 +291,35 @@ def test_skopeo(site, tmp_path):
             skopeo.run("copy", *DEST, f"oci:made:{tag}", target)
 
     def pull(role, reference, cache, **expected):
-        source = f"docker://{site.host}/docker-{role}/docker-hosted/app{reference}"
+        source = f"docker://{bench.host}/docker-{role}/docker-hosted/app{reference}"
         skopeo.run("copy", *SRC, "--digestfile", "digest", source, f"oci:{role}-{cache}:image", **expected)
 
     for role in ROLES:
         pull(role, ":1.10", "warm")
         digest = (tmp_path / "digest").read_text()
-        site.block("docker:docker-hosted/app:1.10")
+        block(bench, "docker:docker-hosted/app:1.10")
         for cache in ("warm", "cold"):
             pull(role, ":1.10", cache, fails=REASON)
         pull(role, ":1.9", "cold")
-        site.remove_blocks()
-        site.cli("block", "add", f"docker:docker-hosted/app@{digest}", "--reason", REASON)
+        remove_blocks(bench)
+        bench.cli("block", "add", f"docker:docker-hosted/app@{digest}", "--reason", REASON)
         for reference in (":1.10", f"@{digest}"):
             pull(role, reference, "warm", fails=REASON)
-        site.remove_blocks()
+        remove_blocks(bench)
 
 
-def test_curl(site, tmp_path):
-    for client in site.create("file", "/file-hosted"):
+def test_curl(bench, create, tmp_path):
+    for client in create("file", "/file-hosted"):
         client.put("/file-hosted/tools/setup%20v2@home.sh", b"echo")
 
     def curl(role, *options, ok=True):
-        url = f"http://{site.host}/file-{role}/tools/setup%20v2@home.sh"
+        url = f"http://{bench.host}/file-{role}/tools/setup%20v2@home.sh"
         return run(
             "curl", "-s", "--fail-with-body", "-u", f"{USER}:{PASSWORD}", *options, url, ok=ok, cwd=tmp_path
         )
 
     assert [curl(role, "--etag-save", role) for role in ROLES] == ["echo"] * 3
-    site.block("file:tools/setup v2@home.sh")
+    block(bench, "file:tools/setup v2@home.sh")
     for role in ROLES:
         for options in ((), ("--etag-compare", role), ("--range", "1-")):
             assert REASON in curl(role, *options, ok=False)

@@ -1,24 +1,29 @@
 # SPDX-License-Identifier: Apache-2.0
 """The cooldown of a file-proxy. Tests shorten it instead of waiting, and date files in the past."""
 
-import contextlib
 import hashlib
 import re
-import sqlite3
 import urllib.parse
 
 import pytest
 
-from fake_clock import Clock, skip_days
-from format_bench import WEEK, Bench
+from fake_clock import Clock
+from format_bench import WEEK
 from pantera import figure_of, wait_until
+from replicas import select
 
 
-class Site:
+class CoolingProxy:
+    """A file-proxy with a cooldown of a week, and the group through which clients read it."""
+
     def __init__(self, bench):
-        self.bench, self.admin, self.up = bench, bench.admin, bench.up
+        self.bench, self.up = bench, bench.up
         self.proxy = bench.proxy("file", cooldown=WEEK)
         self.group = bench.repository("file-group", members=[bench.repository("file"), self.proxy])
+
+    @property
+    def admin(self):
+        return self.bench.admin
 
     def publish(self, path, data, days=None):
         self.up.add(path, data, days or 0)
@@ -36,13 +41,8 @@ class Site:
     def listing(self, folder):
         return self.admin.get(f"/{self.proxy}/{folder}?limit=100").body.decode().split()
 
-    def query(self, sql, *values):
-        uri = f"file:{self.bench.node.data}/replica.db?mode=ro"
-        with contextlib.closing(sqlite3.connect(uri, uri=True)) as db:
-            return db.execute(sql, values).fetchall()
-
     def set(self, **cooldown):
-        self.admin.must("PATCH", f"/repositories/{self.proxy}", {"repo": {"cooldown": cooldown}})
+        self.bench.configure(self.proxy, cooldown=cooldown)
 
 
 def version_of(data):
@@ -51,7 +51,7 @@ def version_of(data):
 
 @pytest.fixture
 def site(bench):
-    return Site(bench)
+    return CoolingProxy(bench)
 
 
 def test_it_is_off_unless_the_proxy_asks_for_it(make_node, bench):
@@ -114,27 +114,24 @@ def test_a_rollback_applies_at_once_and_a_renewed_date_changes_nothing(site):
         assert site.get("mirrored") == b"same"
 
 
-def test_after_a_week_undated_files_are_served_but_not_those_that_were_deleted(make_node, tmp_path):
+def test_after_a_week_undated_files_are_served_but_not_those_that_were_deleted(make_bench, tmp_path):
     clock = Clock(tmp_path)
-    node = make_node(env=clock.env)
-    with contextlib.closing(Bench(node, node.admin())) as bench:
-        site = Site(bench)
-        site.up.faults["undated"] = lambda handler: handler.answer(200, b"no validator")
-        site.get("undated", 403)
-        for path, days in (("malware", 3), ("retired", 30)):
-            site.publish(path, b"bytes", days)
-            site.get(path, 403 if days == 3 else 200)
-            del site.up.files[path]
-        for day, status in ((6, 403), (8, 200)):
-            skip_days(node, clock, day)
-            site.admin = node.admin()
-            site.get("undated", status)
-            site.get("malware", 404)
-            assert site.get("retired") == b"bytes"
-        with site.up.refusing():
-            site.get("malware", 404)
-        download = site.admin.api("GET", f"/repositories/{site.proxy}/artifact/download?path=malware")
-        assert download.status == 403 and b"during its cooldown" in download.body
+    site = CoolingProxy(make_bench(env=clock.env))
+    site.up.faults["undated"] = lambda handler: handler.answer(200, b"no validator")
+    site.get("undated", 403)
+    for path, days in (("malware", 3), ("retired", 30)):
+        site.publish(path, b"bytes", days)
+        site.get(path, 403 if days == 3 else 200)
+        del site.up.files[path]
+    for day, status in ((6, 403), (8, 200)):
+        site.bench.skip_days(clock, day)
+        site.get("undated", status)
+        site.get("malware", 404)
+        assert site.get("retired") == b"bytes"
+    with site.up.refusing():
+        site.get("malware", 404)
+    download = site.admin.api("GET", f"/repositories/{site.proxy}/artifact/download?path=malware")
+    assert download.status == 403 and b"during its cooldown" in download.body
 
 
 def test_a_content_that_was_deleted_stays_away_after_the_next_release(site):
@@ -144,7 +141,7 @@ def test_a_content_that_was_deleted_stays_away_after_the_next_release(site):
     del site.up.files["stable"]
     assert site.get("stable") == b"A"
     noted = "SELECT 1 FROM absence JOIN repository r ON r.id = repo_id WHERE r.name = ?"
-    wait_until("the 404 is stored", lambda: site.query(noted, site.proxy))
+    wait_until("the 404 is stored", lambda: select(site.bench.node, noted, site.proxy))
     site.publish("stable", b"B", days=0)
     for duration in ("8d", "2d", "7d"):  # Saving makes the proxy ask again.
         site.set(duration=duration)
@@ -265,17 +262,15 @@ def test_few_earlier_contents_are_kept(site):
     assert site.get("stable") == b"last" and site.listing("") == ["stable"]
 
 
-def test_the_allowed_content_outlasts_the_eviction_of_an_undated_one(make_node):
-    node = make_node({"gc": {"interval": "100ms"}})
-    with contextlib.closing(Bench(node, node.admin())) as bench:
-        site = Site(bench)
-        site.publish("list", b"A", days=30)
-        site.get("list")
-        site.up.faults["list"] = lambda handler: handler.answer(200, b"B" * 100_000)
-        assert site.get("list") == b"A"
-        used = "SELECT 1 FROM download a, download b WHERE b.path = 'list' AND a.used_ms > b.used_ms"
-        wait_until("the use is stored", lambda: site.get("list") and site.query(used), pause=0.1)
-        site.admin.must("PATCH", f"/repositories/{site.proxy}", {"repo": {"quota": 50_000}})
-        wait_until("the eviction", lambda: figure_of(site.admin, "pantera_proxy_evictions_total"))
-        site.admin.must("PATCH", f"/repositories/{site.proxy}", {"repo": {"quota": 500_000}})
-        assert site.get("list") == b"A"
+def test_the_allowed_content_outlasts_the_eviction_of_an_undated_one(make_bench):
+    site = CoolingProxy(make_bench({"gc": {"interval": "100ms"}}))
+    site.publish("list", b"A", days=30)
+    site.get("list")
+    site.up.faults["list"] = lambda handler: handler.answer(200, b"B" * 100_000)
+    assert site.get("list") == b"A"
+    used = "SELECT 1 FROM download a, download b WHERE b.path = 'list' AND a.used_ms > b.used_ms"
+    wait_until("the use is stored", lambda: site.get("list") and select(site.bench.node, used), pause=0.1)
+    site.bench.configure(site.proxy, quota=50_000)
+    wait_until("the eviction", lambda: figure_of(site.admin, "pantera_proxy_evictions_total"))
+    site.bench.configure(site.proxy, quota=500_000)
+    assert site.get("list") == b"A"

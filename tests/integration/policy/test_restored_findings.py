@@ -1,31 +1,27 @@
 # SPDX-License-Identifier: Apache-2.0
 """An image keeps its findings when it is deleted and restored, or promoted."""
 
-import contextlib
-import sqlite3
-
 import pytest
 
 import image_kinds
-from command_line import Cli
 from deletions import Deletions, delete_repository_for_good
 from drivers import FORMATS
 from fake_clock import stopped_replica
 from oci import make_repo
 from osv_feeds import CRITICAL, import_records, osv_record
 from pantera import wait_until
+from replicas import select
 from sboms import attach, cyclonedx
 
 PURL, RULE = "pkg:npm/inside@1.0.0", {"refuse_from": "high"}
 SOURCES = ["scan", "referrer", "cosign tag"]
 
 
-class Site:
+class VulnerableImage:
     """images/web:1 is an index. Its platform has a finding, which is known from `source`."""
 
-    def __init__(self, node, home, source):
-        self.node, admin = node, node.admin()
-        self.cli = Cli(home, f"http://127.0.0.1:{node.api_port}").login()
+    def __init__(self, bench, source):
+        self.node, self.cli, admin = bench.node, bench.cli, bench.admin
         make_repo(admin, "images", pulls=RULE, keep_deleted="30d")
         import_records(admin, osv_record("GHSA-inside", "inside", severity=CRITICAL))
         platform = image_kinds.push(admin, "images/web", None)
@@ -46,8 +42,7 @@ class Site:
         return self.node.admin().repo("GET", f"/v2/{repo}/web/manifests/{reference}").status
 
     def select(self, columns, rows):
-        with contextlib.closing(sqlite3.connect(f"{self.node.data}/replica.db")) as db:
-            return db.execute(f"SELECT {columns} FROM {rows}").fetchall()
+        return select(self.node, f"SELECT {columns} FROM {rows}")
 
     def wait_for_none(self, rows):
         wait_until(f"no {rows}", lambda: not self.select("1", rows))
@@ -70,77 +65,77 @@ class Site:
 
 
 @pytest.mark.parametrize("source", SOURCES)
-def test_findings_stay_for_as_long_as_the_image_can_be_restored(make_node, tmp_path, source):
-    site = Site(make_node(), tmp_path, source)
-    site.delete()
-    site.sweep()
-    assert site.node.admin().must("GET", "/affected?q=npm:inside")["contained"]["total"] == 0
-    site.cli("repo", "restore", "images", "web:1")
-    assert [site.pull("1"), site.pull(site.platform)] == [403, 403]
-    site.wait_for_none("content_file WHERE due_ms NOT NULL")
-    assert [site.pull("1"), site.pull(site.platform)] == [403, 403]
+def test_findings_stay_for_as_long_as_the_image_can_be_restored(make_bench, source):
+    web = VulnerableImage(make_bench(), source)
+    web.delete()
+    web.sweep()
+    assert web.node.admin().must("GET", "/affected?q=npm:inside")["contained"]["total"] == 0
+    web.cli("repo", "restore", "images", "web:1")
+    assert [web.pull("1"), web.pull(web.platform)] == [403, 403]
+    web.wait_for_none("content_file WHERE due_ms NOT NULL")
+    assert [web.pull("1"), web.pull(web.platform)] == [403, 403]
 
-    site.delete()
-    with stopped_replica(site.node) as db:
+    web.delete()
+    with stopped_replica(web.node) as db:
         db.execute("UPDATE deleted_artifact SET until_ms = 1")
-    site.wait_for_none("deleted_artifact")
-    site.sweep()
-    site.wait_for_none("content_file")
+    web.wait_for_none("deleted_artifact")
+    web.sweep()
+    web.wait_for_none("content_file")
 
 
 @pytest.mark.parametrize("source", SOURCES)
 @pytest.mark.parametrize("deleted", ["images/packages/web?version={index}", "images"])
-def test_findings_apply_from_the_first_pull_after_an_undo(make_node, tmp_path, source, deleted):
-    site = Site(make_node(), tmp_path, source)
-    site.node.admin().must("DELETE", "/repositories/" + deleted.format(index=site.index))
-    site.sweep()
-    deletions = Deletions(site.node.admin(), "images")
+def test_findings_apply_from_the_first_pull_after_an_undo(make_bench, source, deleted):
+    web = VulnerableImage(make_bench(), source)
+    web.node.admin().must("DELETE", "/repositories/" + deleted.format(index=web.index))
+    web.sweep()
+    deletions = Deletions(web.node.admin(), "images")
     deletions.undo(deletions.all("")[0]["id"])
-    assert [site.pull("1"), site.pull(site.platform)] == [403, 403]
+    assert [web.pull("1"), web.pull(web.platform)] == [403, 403]
 
 
-def test_the_unread_files_of_a_deleted_repository_are_read_after_the_undo(make_node, tmp_path):
-    site = Site(make_node(), tmp_path, "referrer")
-    admin, (npm,) = site.node.admin(), [kind for kind in FORMATS if kind.name == "npm"]
+def test_the_unread_files_of_a_deleted_repository_are_read_after_the_undo(make_bench):
+    web = VulnerableImage(make_bench(), "referrer")
+    admin, (npm,) = web.node.admin(), [kind for kind in FORMATS if kind.name == "npm"]
     for repo in "libraries", "other":
         admin.must("PUT", f"/repositories/{repo}", {"repo": {"type": "npm", "storage": "default"}})
         assert npm.publish(admin, repo, "lib", "1.0.0").status < 300
     for repo in "images", "libraries":
         admin.must("DELETE", f"/repositories/{repo}")
-    with stopped_replica(site.node) as db:
+    with stopped_replica(web.node) as db:
         for table in "content_file", "content_item", "content_link", "package_summary":
             db.execute(f"DELETE FROM {table}")
         db.execute("UPDATE counter SET value = 0 WHERE name IN ('contents_cursor', 'summaries_cursor')")
         db.execute("UPDATE deleted_repository SET summaries_cursor = 0")
     for table in "content_file", "package_summary":
-        wait_until("the last file is read", lambda table=table: site.select("1", table))
+        wait_until("the last file is read", lambda table=table: web.select("1", table))
 
     for repo in "images", "libraries":
-        deletions = Deletions(site.node.admin(), repo)
+        deletions = Deletions(web.node.admin(), repo)
         deletions.undo(deletions.of_repository())
-    wait_until("the image is read", lambda: site.pull("1") == 403)
-    wait_until("both packages have a summary", lambda: len(site.select("1", "package_summary")) == 2)
+    wait_until("the image is read", lambda: web.pull("1") == 403)
+    wait_until("both packages have a summary", lambda: len(web.select("1", "package_summary")) == 2)
 
 
-def test_a_scan_stays_if_its_image_was_deleted_before_it_was_read(make_node, tmp_path):
-    site = Site(make_node(), tmp_path, "scan")
-    site.delete()
-    with stopped_replica(site.node) as db:
+def test_a_scan_stays_if_its_image_was_deleted_before_it_was_read(make_bench):
+    web = VulnerableImage(make_bench(), "scan")
+    web.delete()
+    with stopped_replica(web.node) as db:
         db.execute("DELETE FROM content_image")
-    site.sweep()
-    site.cli("repo", "restore", "images", "web:1")
-    assert site.pull(site.platform) == 403
+    web.sweep()
+    web.cli("repo", "restore", "images", "web:1")
+    assert web.pull(web.platform) == 403
 
 
 @pytest.mark.parametrize("source", SOURCES)
-def test_findings_apply_after_a_promotion(make_node, tmp_path, source):
-    site = Site(make_node(), tmp_path, source)
-    make_repo(site.node.admin(), "production", pulls=RULE)
-    site.cli("package", "move", "images", "web", "1", "production")
+def test_findings_apply_after_a_promotion(make_bench, source):
+    web = VulnerableImage(make_bench(), source)
+    make_repo(web.node.admin(), "production", pulls=RULE)
+    web.cli("package", "move", "images", "web", "1", "production")
     if source == "scan":
-        assert site.pull(site.platform, "production") == 403
-    wait_until("the copy is read", lambda: site.pull("1", "production") == 403)
-    delete_repository_for_good(site.node.admin(), "images")
-    site.wait_for_none("deleted_artifact")
-    site.sweep()
-    assert [site.pull("1", "production"), site.pull(site.platform, "production")] == [403, 403]
+        assert web.pull(web.platform, "production") == 403
+    wait_until("the copy is read", lambda: web.pull("1", "production") == 403)
+    delete_repository_for_good(web.node.admin(), "images")
+    web.wait_for_none("deleted_artifact")
+    web.sweep()
+    assert [web.pull("1", "production"), web.pull(web.platform, "production")] == [403, 403]

@@ -4,7 +4,7 @@ from datetime import datetime
 
 import pytest
 
-from backup_site import Site
+from backup_site import BackupSite
 from fake_clock import backdate, stopped_replica
 from pantera import wait_until
 from retention_site import running_site_fixture, site_fixture
@@ -61,7 +61,7 @@ def test_scripts_for_nexus_see_the_last_download(make_node):
 @pytest.mark.long
 @pytest.mark.parametrize("backup_age_days, unused_files", [(0, 1), (7, 0)])
 def test_a_restore_does_not_take_lost_downloads_for_none(make_node, tmp_path, backup_age_days, unused_files):
-    first = Site(make_node(), tmp_path / "backups")
+    first = BackupSite(make_node(), tmp_path / "backups")
     first.put_repository("tools", "file", retention=[{"unused_for": "5d"}])
     first.admin.put("/tools/tool", b"tool")
     backdate(first.node, 10)
@@ -70,7 +70,7 @@ def test_a_restore_does_not_take_lost_downloads_for_none(make_node, tmp_path, ba
                    "('settled_ms', (unixepoch() - ? * 86400) * 1000)", (backup_age_days,))
     first.sign_in()
     first.back_up()
-    second = Site(make_node(), tmp_path / "backups")
+    second = BackupSite(make_node(), tmp_path / "backups")
     second.restore(first)
     with stopped_replica(second.node) as db:  # The cluster's time catches up.
         db.execute("UPDATE counter SET value = unixepoch() * 1000 WHERE name = 'settled_ms'")

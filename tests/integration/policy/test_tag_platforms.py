@@ -6,7 +6,6 @@ import json
 import pytest
 
 from fake_clock import backdate
-from format_bench import Bench
 from images import pushed
 from oci import OCI_MANIFEST, push_blob
 from pantera import wait_until
@@ -126,17 +125,16 @@ def test_a_tag_advances_although_its_next_image_is_always_waiting(tag):
     assert tag.pull("s390x") == 1
 
 
-def test_unused_platforms_are_no_younger_than_the_first_sight_of_their_index(make_node):
-    node = make_node()
-    with contextlib.closing(Bench(node, node.admin())) as bench:
-        tag = PlatformTag(bench)
-        tag.advance("amd64")
-        tag.push(1, late=())
-        assert tag.pull("amd64") == 0
-        backdate(node, age(1) - 1)
-        bench.admin = node.admin()
-        tag.allow(1, since=1)
-        assert tag.pull("amd64") == 1
+def test_unused_platforms_are_no_younger_than_the_first_sight_of_their_index(make_bench):
+    bench = make_bench()
+    tag = PlatformTag(bench)
+    tag.advance("amd64")
+    tag.push(1, late=())
+    assert tag.pull("amd64") == 0
+    backdate(bench.node, age(1) - 1)
+    bench.sign_in()
+    tag.allow(1, since=1)
+    assert tag.pull("amd64") == 1
 
 
 def test_a_tag_does_not_advance_while_the_upstream_limits_downloads(tag):

@@ -16,7 +16,7 @@ from types import SimpleNamespace
 import pytest
 
 from client_habits import HABITS, VERSION
-from client_trials import Site, Trial
+from client_trials import Trial, TrialNodes
 from conditions import KINDS
 from front import Front
 from pantera import Cluster, wait_until
@@ -80,7 +80,7 @@ class DriverBuild:
 class Drill:
     def __init__(self, stack, folder, table):
         self.stack, self.folder = stack, folder
-        self.site = self.closing(Site(folder))
+        self.site = self.closing(TrialNodes(folder))
         self.front = self.closing(Front(folder / "certs", []))
         config = {"base_url": f"https://127.0.0.1:{self.front.port}"} if table == "https" else {}
         self.cluster = Cluster(folder / "cluster", config=config)

@@ -8,7 +8,6 @@ import time
 import pytest
 
 from command_line import Cli
-from format_bench import Bench
 from pantera import wait_until
 
 
@@ -54,9 +53,8 @@ def test_an_offline_proxy_asks_nobody(bench, tmp_path):
 
 
 @pytest.mark.parametrize("later_bytes, is_allowed", [(b"\x1f\x8bold", True), (b"\x1f\x8bnew", False)])
-def test_eviction_changes_no_verdict(make_node, later_bytes, is_allowed):
-    node = make_node({"gc": {"interval": "100ms"}})
-    bench = Bench(node, node.admin())
+def test_eviction_changes_no_verdict(make_bench, later_bytes, is_allowed):
+    bench = make_bench({"gc": {"interval": "100ms"}})
     repo = bench.proxy("helm", cooldown={"duration": "7d"})
 
     def verdicts(data, date):
@@ -76,4 +74,3 @@ def test_eviction_changes_no_verdict(make_node, later_bytes, is_allowed):
     assert verdicts(later_bytes, today) == {is_allowed}
     bench.admin.must("DELETE", f"/repositories/{repo}/cache?path=charts/lib-1.0.0.tgz")
     assert verdicts(later_bytes, today) == {False}
-    bench.close()

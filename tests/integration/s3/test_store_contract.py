@@ -9,7 +9,7 @@ from contextlib import closing
 
 import pytest
 
-from backup_site import Site
+from backup_site import BackupSite
 from backups import back_up, check, wait_job
 from command_line import Cli
 from deletions import delete_repository_for_good
@@ -104,7 +104,7 @@ def test_a_lost_object_is_reported_and_repaired(make_node, store, s3_prefix):
 
 @pytest.mark.long
 def test_objects_of_the_wrong_size_are_reported_and_repaired(make_node, store, s3_prefix, tmp_path):
-    site = Site(make_node({"cache": {"bytes": 0}}, store.env), tmp_path / "backups")
+    site = BackupSite(make_node({"cache": {"bytes": 0}}, store.env), tmp_path / "backups")
     admin, files, spoiled = site.admin, {}, {}
     admin.must("PUT", "/storages/main", store.storage(s3_prefix))
     admin.put_repo("sized", "main")
@@ -182,7 +182,7 @@ def test_a_repository_relocates_there_and_back(admin, repo, store):
 @pytest.mark.long
 def test_backups_are_listed_verified_and_restored(make_node, store, s3_prefix, tmp_path):
     """There are more backups than fit on a page of the mocks' listings."""
-    old, new = (Site(make_node(env=store.env), tmp_path / "unused") for _ in range(2))
+    old, new = (BackupSite(make_node(env=store.env), tmp_path / "unused") for _ in range(2))
     for site in (old, new):
         site.admin.must("PUT", "/storages/offsite", store.storage(s3_prefix))
     old.admin.put_repo("files")
@@ -209,13 +209,13 @@ def _config(store, s3_prefix, tmp_path):
 @pytest.mark.long
 def test_the_continuous_backup_brings_everything_back(make_node, store, config, tmp_path):
     config |= {"backup": {"period": "1h"}}
-    old = Site(make_node(config, store.env), tmp_path / "unused")
+    old = BackupSite(make_node(config, store.env), tmp_path / "unused")
     old.admin.put_repo("files")
     for number in range(7):
         old.admin.put(f"/files/{number}", b"%d" % number)
         wait_shipped(old.admin)
     old.node.kill()
-    new = Site(make_node(config, store.env), tmp_path / "unused")
+    new = BackupSite(make_node(config, store.env), tmp_path / "unused")
     restore(new, "--keep-storages")
     assert [new.admin.get(f"/files/{number}").body for number in range(7)] == [b"%d" % n for n in range(7)]
 

@@ -28,7 +28,9 @@ class Visitor(Client):
         return super().open(port, method, path, body, {"X-Forwarded-For": self.address, **(headers or {})})
 
 
-class World:
+class ClaimsSite:
+    """A node with one provider. The user `name` signs in by `path`: with a browser or a password."""
+
     def __init__(self, node, provider):
         self.node, self.provider, self.admin = node, provider, node.admin()
         self.admin.put_role("guest", {"adapter_basic_permissions": {"guest": ["read"]}})
@@ -68,13 +70,13 @@ def _shared(tmp_path_factory):
     config = {"http_server": {"trusted_proxies": ["127.0.0.1"]}}
     node = Node(str(tmp_path_factory.mktemp("claims")), config=config)
     try:
-        yield World(node.start(), provider)
+        yield ClaimsSite(node.start(), provider)
     finally:
         node.stop()
         provider.close()
 
 
-@pytest.fixture(name="world")
+@pytest.fixture(name="site")
 def _world(request, shared):
     """Each test has a user of its own."""
     request.node.pantera_nodes = [shared.node]
@@ -82,61 +84,61 @@ def _world(request, shared):
     return shared
 
 
-both_paths = pytest.mark.parametrize("world", ["browser", "password"], indirect=True)
+both_paths = pytest.mark.parametrize("site", ["browser", "password"], indirect=True)
 
 
 @both_paths
 @pytest.mark.parametrize("realm", [FULL, THIN])
 @pytest.mark.parametrize("default", [[], ["guest"]])
-def test_missing_groups_are_no_groups(world, realm, default):
+def test_missing_groups_are_no_groups(site, realm, default):
     """The earlier session loses the role too, also when it is refreshed."""
-    world.configure(realm, ROLES | ({"default-role": default[0]} if default else {}))
-    first = world.sign_in(groups=["admins"])
-    me = world.me(first)
-    assert (me["name"], me["roles"], me["email"]) == (world.name, ["admin"], world.name + "@example.com")
-    me = world.me(world.sign_in())
+    site.configure(realm, ROLES | ({"default-role": default[0]} if default else {}))
+    first = site.sign_in(groups=["admins"])
+    me = site.me(first)
+    assert (me["name"], me["roles"], me["email"]) == (site.name, ["admin"], site.name + "@example.com")
+    me = site.me(site.sign_in())
     assert (me["roles"], me["groups"]) == (default, [])
-    assert world.me(world.refresh(first))["roles"] == default
+    assert site.me(site.refresh(first))["roles"] == default
 
 
 @both_paths
-def test_a_refused_user_loses_the_roles(world):
-    world.configure(FULL, ROLES | {"allowed-groups": ["admins"]})
-    assert world.sign_in().status == 401
-    assert world.admin.api("GET", f"/users/{world.name}").status == 404
-    first = world.sign_in(groups=["admins"])
-    assert world.me(first)["roles"] == ["admin"]
-    assert world.sign_in().status == 401
-    assert world.me(first)["roles"] == []
+def test_a_refused_user_loses_the_roles(site):
+    site.configure(FULL, ROLES | {"allowed-groups": ["admins"]})
+    assert site.sign_in().status == 401
+    assert site.admin.api("GET", f"/users/{site.name}").status == 404
+    first = site.sign_in(groups=["admins"])
+    assert site.me(first)["roles"] == ["admin"]
+    assert site.sign_in().status == 401
+    assert site.me(first)["roles"] == []
 
 
 @pytest.mark.parametrize("pointer", [{"_claim_names": {"groups": "src1"}}, {"hasgroups": True}])
-def test_overage_keeps_no_role(world, pointer):
+def test_overage_keeps_no_role(site, pointer):
     """Entra's userinfo has no groups, so its failure must not keep the role either."""
-    world.configure(FULL, ROLES)
-    assert world.me(world.sign_in(groups=["admins"]))["roles"] == ["admin"]
-    assert world.me(world.sign_in(forged=pointer, userinfo=[503, {}]))["roles"] == []
-    assert f"groups of '{world.name}' from the id_token".encode() in world.node.log()
+    site.configure(FULL, ROLES)
+    assert site.me(site.sign_in(groups=["admins"]))["roles"] == ["admin"]
+    assert site.me(site.sign_in(forged=pointer, userinfo=[503, {}]))["roles"] == []
+    assert f"groups of '{site.name}' from the id_token".encode() in site.node.log()
 
 
-def test_roles_stay_if_groups_play_no_part(world):
-    world.configure(THIN, {"default-role": "guest"})
-    assert world.me(world.sign_in(groups=["any"]))["roles"] == ["guest"]
-    world.admin.must("PUT", f"/users/{world.name}", {"roles": ["admin"]})
-    assert world.me(world.sign_in(groups=["any"]))["roles"] == ["admin"]
+def test_roles_stay_if_groups_play_no_part(site):
+    site.configure(THIN, {"default-role": "guest"})
+    assert site.me(site.sign_in(groups=["any"]))["roles"] == ["guest"]
+    site.admin.must("PUT", f"/users/{site.name}", {"roles": ["admin"]})
+    assert site.me(site.sign_in(groups=["any"]))["roles"] == ["admin"]
 
 
-def test_refreshing_does_not_extend_the_session(world):
+def test_refreshing_does_not_extend_the_session(site):
     def end(answer):
         payload = answer.json()["refresh_token"].split(".")[1]
         return json.loads(base64.urlsafe_b64decode(payload + "=="))["exp"]
 
-    world.configure(FULL, ROLES)
-    before = world.admin.must("GET", "/admin/auth-settings")
-    world.admin.must("PUT", "/admin/auth-settings", {"refresh_token_expiry_seconds": 600})
-    first = world.sign_in(groups=["admins"])
-    world.admin.must("PUT", "/admin/auth-settings", before)
-    assert end(world.refresh(first)) == end(first)
+    site.configure(FULL, ROLES)
+    before = site.admin.must("GET", "/admin/auth-settings")
+    site.admin.must("PUT", "/admin/auth-settings", {"refresh_token_expiry_seconds": 600})
+    first = site.sign_in(groups=["admins"])
+    site.admin.must("PUT", "/admin/auth-settings", before)
+    assert end(site.refresh(first)) == end(first)
 
 
 @pytest.mark.parametrize("path, claims", [
@@ -145,64 +147,64 @@ def test_refreshing_does_not_extend_the_session(world):
     ("resource_access.my.app.roles", {"resource_access": {"my": {}, "my.app": {"roles": ["admins"]}}}),
     ("a.b", {"a.b": ["admins"], "a": {"b": []}}),
 ])
-def test_nested_and_dotted_claims(world, path, claims):
-    world.configure(FULL, ROLES | {"groups-claim": path})
-    assert world.me(world.sign_in(forged=claims))["roles"] == ["admin"]
+def test_nested_and_dotted_claims(site, path, claims):
+    site.configure(FULL, ROLES | {"groups-claim": path})
+    assert site.me(site.sign_in(forged=claims))["roles"] == ["admin"]
 
 
-def test_nested_claim_from_userinfo(world):
-    world.configure(THIN, ROLES | {"groups-claim": "realm_access.roles"})
-    assert world.me(world.sign_in(realm_access={"roles": ["admins"]}))["roles"] == ["admin"]
+def test_nested_claim_from_userinfo(site):
+    site.configure(THIN, ROLES | {"groups-claim": "realm_access.roles"})
+    assert site.me(site.sign_in(realm_access={"roles": ["admins"]}))["roles"] == ["admin"]
 
 
-def test_the_id_token_wins(world):
-    world.configure(THIN, ROLES)
-    assert world.me(world.sign_in(forged={"groups": []}, groups=["admins"]))["roles"] == []
+def test_the_id_token_wins(site):
+    site.configure(THIN, ROLES)
+    assert site.me(site.sign_in(forged={"groups": []}, groups=["admins"]))["roles"] == []
 
 
 @pytest.mark.parametrize("userinfo", [[200, {"sub": "another", "groups": ["admins"]}],
                                       [200, {"groups": ["admins"]}],
                                       [200, "a.signed.token"], [503, {}], [429, {}], [0]])
-def test_a_bad_userinfo_fails_the_sign_in(world, userinfo):
-    world.configure(FULL, ROLES)
-    assert world.sign_in(userinfo=userinfo).status == 401
-    assert world.admin.api("GET", f"/users/{world.name}").status == 404
+def test_a_bad_userinfo_fails_the_sign_in(site, userinfo):
+    site.configure(FULL, ROLES)
+    assert site.sign_in(userinfo=userinfo).status == 401
+    assert site.admin.api("GET", f"/users/{site.name}").status == 404
 
 
 @pytest.mark.parametrize("settings, userinfo", [({}, [503, {}]), ({}, [0]), (ROLES, [401, {}]),
                                                 (ROLES | {"userinfo": False}, [503, {}])])
-def test_a_sign_in_works_without_userinfo(world, settings, userinfo):
-    world.configure(FULL, settings)
-    me = world.me(world.sign_in(userinfo=userinfo))
-    assert (me["name"], me["roles"]) == (world.name, [])
+def test_a_sign_in_works_without_userinfo(site, settings, userinfo):
+    site.configure(FULL, settings)
+    me = site.me(site.sign_in(userinfo=userinfo))
+    assert (me["name"], me["roles"]) == (site.name, [])
 
 
 @pytest.mark.parametrize("realm", [FULL, THIN])
 @pytest.mark.parametrize("settings", [{"username-claim": "email"}, {"user-domains": ["corp.example"]}])
-def test_an_unverified_address_is_no_name(world, realm, settings):
-    world.configure(realm, settings)
-    address = world.name + "@corp.example"
+def test_an_unverified_address_is_no_name(site, realm, settings):
+    site.configure(realm, settings)
+    address = site.name + "@corp.example"
     for verified in (False, "false"):
-        assert world.sign_in(email=address, preferred_username=address, email_verified=verified).status == 401
-    answer = world.sign_in(email=address, preferred_username=address, email_verified=True)
-    assert world.me(answer)["name"] == address
+        assert site.sign_in(email=address, preferred_username=address, email_verified=verified).status == 401
+    answer = site.sign_in(email=address, preferred_username=address, email_verified=True)
+    assert site.me(answer)["name"] == address
 
 
-def test_userinfo_has_the_verdict_on_the_address(world):
-    world.configure(THIN, {"username-claim": "email"})
-    address = world.name + "@corp.example"
-    assert world.sign_in(forged={"email": address}, email=address, email_verified=False).status == 401
+def test_userinfo_has_the_verdict_on_the_address(site):
+    site.configure(THIN, {"username-claim": "email"})
+    address = site.name + "@corp.example"
+    assert site.sign_in(forged={"email": address}, email=address, email_verified=False).status == 401
 
 
 @both_paths
-def test_an_unverified_address_is_not_stored(world):
-    world.configure(FULL, {})
-    assert not world.me(world.sign_in(email="boss@corp.example", email_verified=False)).get("email")
+def test_an_unverified_address_is_not_stored(site):
+    site.configure(FULL, {})
+    assert not site.me(site.sign_in(email="boss@corp.example", email_verified=False)).get("email")
 
 
 @pytest.mark.parametrize("algorithm", ["RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384",
                                        "ES512", "EdDSA"])
-def test_signature_algorithms(world, algorithm):
-    world.configure(THIN, {"client-id": algorithm})
-    assert world.me(world.sign_in())["name"] == world.name
-    assert world.sign_in(forged={"groups": ["admins"]}).status == 401  # signed with RS256 instead
+def test_signature_algorithms(site, algorithm):
+    site.configure(THIN, {"client-id": algorithm})
+    assert site.me(site.sign_in())["name"] == site.name
+    assert site.sign_in(forged={"groups": ["admins"]}).status == 401  # signed with RS256 instead

@@ -39,7 +39,7 @@ def admin_fixture(nodes):
     return nodes[0].admin()
 
 
-class Site:
+class TrustedAccount:
     """A service account, and a rule of the same name for an issuer of its own."""
 
     def __init__(self, admin, issuer):
@@ -79,7 +79,7 @@ class Site:
 @pytest.fixture(name="site")
 def site_fixture(admin):
     with Issuer() as issuer:
-        site = Site(admin, issuer)
+        site = TrustedAccount(admin, issuer)
         yield site
         admin.api("DELETE", f"/service-accounts/{site.name}")
 
@@ -278,7 +278,7 @@ def test_the_repository_and_the_action_choose_the_rule(site):
 def test_the_host_of_a_registry_chooses_the_rule(make_node):
     node = make_node(env={"PANTERA_DOCKER_HOSTS": "127.0.0.1=second"})
     node.admin().put_role("writer", WRITER)
-    site = Site(node.admin(), None)
+    site = TrustedAccount(node.admin(), None)
     for name in ("first", "second"):
         site.admin.must("PUT", f"/repositories/{name}", {"repo": {"type": "docker", "storage": "default"}})
         site.admin.must("PUT", f"/trust-rules/{name}", trust_rule("pods", site.name, [name], keys=key_set()))

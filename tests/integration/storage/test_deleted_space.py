@@ -4,222 +4,214 @@ import glob
 import json
 import os
 import time
-from contextlib import closing, suppress
+from contextlib import ExitStack, closing, suppress
 
 import pytest
 
 from backups import back_up, folder_storage
-from command_line import FAILED, Cli
+from command_line import FAILED
 from deletions import Deletions
 from disks import leave
 from failing_bucket import FailingBucket
-from fake_clock import Clock, skip_days, stopped_replica
+from fake_clock import Clock, stopped_replica
+from format_bench import Bench
 from image_site import QUICK_GARBAGE
 from pantera import PASSWORD, Client, figure_of, wait_until
 
 MIB = 1 << 20
 
 
-class Site:
-    def __init__(self, node, home=None):
-        self.node, self.home = node, home
-        self.connect()
-
-    def connect(self):
-        self.admin = self.node.admin()
-        self.cli = self.home and Cli(self.home, f"http://127.0.0.1:{self.node.api_port}").login()
-
-    def deleted(self, repo, content, **keys):
-        """Makes a repository in which one file was deleted. Returns the deletion."""
-        self.admin.must("PUT", f"/repositories/{repo}",
-                        {"repo": {"type": "file", "storage": "default", **keys}})
-        self.admin.put(f"/{repo}/file", content)
-        assert self.admin.repo("DELETE", f"/{repo}/file").status == 204
-        return next(iter(Deletions(self.admin, repo).kept()), None)
-
-    def state(self, deletion):
-        response = self.admin.api("GET", f"/deletions/{deletion}")
-        return response.json()["state"] if response.status == 200 else None
-
-    def objects(self):
-        """{content: path}; the collector may delete one at any time."""
-        found = {}
-        for path in glob.glob(f"{self.node.data}/blobs/**/blobs/??/*", recursive=True):
-            try:
-                with open(path, "rb") as file:
-                    found[file.read()] = path
-            except FileNotFoundError:
-                continue
-        return found
-
-    def expect_objects(self, *contents):
-        wait_until(f"only {contents}", lambda: set(self.objects()) == set(contents))
-
-    def storage(self):
-        (default,) = (row for row in self.admin.must("GET", "/storages") if row["name"] == "default")
-        return [default[key] for key in ("files", "bytes", "deleted_files", "deleted_bytes")]
+def deleted(bench, repo, content, **keys):
+    """Makes a repository in which one file was deleted. Returns the deletion."""
+    bench.repository("file", repo, **keys)
+    bench.admin.put(f"/{repo}/file", content)
+    assert bench.admin.repo("DELETE", f"/{repo}/file").status == 204
+    return next(iter(Deletions(bench.admin, repo).kept()), None)
 
 
-def test_each_period_ends_in_its_time(make_node, tmp_path):
+def state(bench, deletion):
+    response = bench.admin.api("GET", f"/deletions/{deletion}")
+    return response.json()["state"] if response.status == 200 else None
+
+
+def objects(bench):
+    """{content: path}; the collector may delete one at any time."""
+    found = {}
+    for path in glob.glob(f"{bench.node.data}/blobs/**/blobs/??/*", recursive=True):
+        with suppress(FileNotFoundError), open(path, "rb") as file:
+            found[file.read()] = path
+    return found
+
+
+def expect_objects(bench, *contents):
+    wait_until(f"only {contents}", lambda: set(objects(bench)) == set(contents))
+
+
+def usage(bench):
+    (default,) = (row for row in bench.admin.must("GET", "/storages") if row["name"] == "default")
+    return [default[key] for key in ("files", "bytes", "deleted_files", "deleted_bytes")]
+
+
+def test_each_period_ends_in_its_time(make_bench, tmp_path):
     clock = Clock(tmp_path)
-    site = Site(make_node(QUICK_GARBAGE, env=clock.env))
-    week, month = site.deleted("week", b"week"), site.deleted("month", b"month", keep_deleted="30d")
-    assert site.deleted("never", b"never", keep_deleted=0) is None
-    site.deleted("gone", b"gone")
-    site.admin.put("/gone/other", b"other")
-    site.admin.must("DELETE", "/repositories/gone")
-    repository = Deletions(site.admin, "gone").of_repository()
+    bench = make_bench(QUICK_GARBAGE, env=clock.env)
+    week, month = deleted(bench, "week", b"week"), deleted(bench, "month", b"month", keep_deleted="30d")
+    assert deleted(bench, "never", b"never", keep_deleted=0) is None
+    deleted(bench, "gone", b"gone")
+    bench.admin.put("/gone/other", b"other")
+    bench.admin.must("DELETE", "/repositories/gone")
+    repository = Deletions(bench.admin, "gone").of_repository()
     for day, states, contents in [(6, ["kept", "kept", "kept"], (b"week", b"month", b"gone", b"other")),
                                   (8, ["expired", "kept", "expired"], (b"month",)),
                                   (31, [None, "expired", None], ())]:
-        skip_days(site.node, clock, day)
-        site.connect()
-        site.expect_objects(*contents)
-        wait_until(f"{states}", lambda s=states: list(map(site.state, (week, month, repository))) == s)
+        bench.skip_days(clock, day)
+        expect_objects(bench, *contents)
+        wait_until(f"{states}", lambda s=states: [state(bench, d) for d in (week, month, repository)] == s)
         size = sum(map(len, contents))
-        assert site.storage() == [len(contents), size, len(contents), size]
+        assert usage(bench) == [len(contents), size, len(contents), size]
 
 
-def test_a_new_period_applies_to_what_is_already_deleted(make_node, tmp_path):
+def test_a_new_period_applies_to_what_is_already_deleted(make_bench, tmp_path):
     clock = Clock(tmp_path)
-    site = Site(make_node(QUICK_GARBAGE, env=clock.env), tmp_path / "home")
-    site.deleted("shorter", b"shorter", keep_deleted="90d")
-    longer = site.deleted("longer", b"longer")
-    site.deleted("zero", b"zero")
-    site.cli("repo", "edit", "longer", "--set", "keep_deleted=30d")
-    assert "purged" not in site.cli.err
-    site.cli("repo", "edit", "zero", "--set", "keep_deleted=0")
-    assert "1 deleted file (4 bytes) will be purged" in site.cli.err
-    site.expect_objects(b"shorter", b"longer")
+    bench = make_bench(QUICK_GARBAGE, env=clock.env)
+    deleted(bench, "shorter", b"shorter", keep_deleted="90d")
+    longer = deleted(bench, "longer", b"longer")
+    deleted(bench, "zero", b"zero")
+    bench.cli("repo", "edit", "longer", "--set", "keep_deleted=30d")
+    assert "purged" not in bench.cli.err
+    bench.cli("repo", "edit", "zero", "--set", "keep_deleted=0")
+    assert "1 deleted file (4 bytes) will be purged" in bench.cli.err
+    expect_objects(bench, b"shorter", b"longer")
 
-    skip_days(site.node, clock, 10)
-    site.connect()
-    preview = site.admin.must("PATCH", "/repositories/shorter?dry_run=true", {"repo": {"keep_deleted": None}})
+    bench.skip_days(clock, 10)
+    default = {"repo": {"keep_deleted": None}}
+    preview = bench.admin.must("PATCH", "/repositories/shorter?dry_run=true", default)
     assert "1 deleted file (7 bytes) will be purged" in json.dumps(preview)
-    site.cli("repo", "edit", "shorter", "--unset", "keep_deleted")
-    site.expect_objects(b"longer")
-    site.cli("deletion", "undo", str(longer))
-    assert site.admin.get("/longer/file").body == b"longer"
+    bench.cli("repo", "edit", "shorter", "--unset", "keep_deleted")
+    expect_objects(bench, b"longer")
+    bench.cli("deletion", "undo", str(longer))
+    assert bench.admin.get("/longer/file").body == b"longer"
 
 
-def test_a_purge_removes_the_objects(make_node, tmp_path):
-    site = Site(make_node(QUICK_GARBAGE), tmp_path / "home")
-    leak = str(site.deleted("leak", b"password", keep_deleted="90d"))
-    site.deleted("folder", b"folder")
-    site.deleted("gone", b"deleted before")
-    site.admin.put("/gone/other", b"other")
-    site.admin.must("DELETE", "/repositories/gone")
-    site.cli("deletion", "purge", leak, "--dry-run")
-    site.cli("repo", "purge", "folder", "--dry-run")
-    assert site.storage()[2] == 4
+def test_a_purge_removes_the_objects(make_bench):
+    bench = make_bench(QUICK_GARBAGE)
+    leak = str(deleted(bench, "leak", b"password", keep_deleted="90d"))
+    deleted(bench, "folder", b"folder")
+    deleted(bench, "gone", b"deleted before")
+    bench.admin.put("/gone/other", b"other")
+    bench.admin.must("DELETE", "/repositories/gone")
+    bench.cli("deletion", "purge", leak, "--dry-run")
+    bench.cli("repo", "purge", "folder", "--dry-run")
+    assert usage(bench)[2] == 4
 
-    assert site.cli.json("deletion", "purge", leak) == {"files": 1, "freed_bytes": len(b"password")}
-    site.cli("repo", "purge", "folder")
-    site.cli("deletion", "purge", str(Deletions(site.admin, "gone").of_repository()))
-    site.expect_objects()
-    assert site.storage() == [0, 0, 0, 0]
-    actions = [row["action"] for row in site.admin.must("GET", "/audit")["items"]]
+    assert bench.cli.json("deletion", "purge", leak) == {"files": 1, "freed_bytes": len(b"password")}
+    bench.cli("repo", "purge", "folder")
+    bench.cli("deletion", "purge", str(Deletions(bench.admin, "gone").of_repository()))
+    expect_objects(bench)
+    assert usage(bench) == [0, 0, 0, 0]
+    actions = [row["action"] for row in bench.admin.must("GET", "/audit")["items"]]
     assert (actions.count("deletion.purge"), actions.count("deleted.purge")) == (2, 1)
 
 
-def test_only_an_erasure_purges_what_a_user_has_uploaded(make_node):
-    site = Site(make_node(QUICK_GARBAGE))
-    site.admin.put_repo("files")
-    site.admin.put_role("team", {"files": ["read", "write", "delete"]})
+def test_only_an_erasure_purges_what_a_user_has_uploaded(make_bench):
+    bench = make_bench(QUICK_GARBAGE)
+    bench.admin.put_repo("files")
+    bench.admin.put_role("team", {"files": ["read", "write", "delete"]})
     for name in "erased", "leaver":
-        site.admin.put_user(name, roles=["team"])
-        user = Client(site.node, name, PASSWORD)
+        bench.admin.put_user(name, roles=["team"])
+        user = Client(bench.node, name, PASSWORD)
         user.put(f"/files/{name}", name.encode())
         assert user.repo("DELETE", f"/files/{name}").status == 204
-    site.admin.must("DELETE", "/users/leaver")
-    with stopped_replica(site.node) as db:  # The 30 days of pakx's `me/delete` are over.
+    bench.admin.must("DELETE", "/users/leaver")
+    with stopped_replica(bench.node) as db:  # The 30 days of pakx's `me/delete` are over.
         db.execute("UPDATE user SET erase_ms = 1, enabled = 0 WHERE name = 'erased'")
-    site.expect_objects(b"leaver")
+    expect_objects(bench, b"leaver")
 
 
-def test_a_full_volume_purges_only_what_the_default_keeps(make_node, small_disk):
+def test_a_full_volume_purges_only_what_the_default_keeps(make_bench, small_disk):
     volume = small_disk(250)
-    site = Site(make_node(QUICK_GARBAGE | {"storage": {"type": "fs", "path": f"{volume}/blobs"}}))
-    spare = site.deleted("spare", os.urandom(30 * MIB))
-    wanted = site.deleted("wanted", b"w", keep_deleted="7d")
+    bench = make_bench(QUICK_GARBAGE | {"storage": {"type": "fs", "path": f"{volume}/blobs"}})
+    spare = deleted(bench, "spare", os.urandom(30 * MIB))
+    wanted = deleted(bench, "wanted", b"w", keep_deleted="7d")
     leave(volume, 30)  # The reserve is 16 MiB.
     free_bytes = 'pantera_disk_free_bytes{volume="store default"}'
-    wait_until("the volume is measured", lambda: 0 < figure_of(site.admin, free_bytes) < 32 * MIB)
+    wait_until("the volume is measured", lambda: 0 < figure_of(bench.admin, free_bytes) < 32 * MIB)
 
     def upload(size):
-        response = site.admin.open(site.node.port, "PUT", "/spare/new", None,
+        response = bench.admin.open(bench.node.port, "PUT", "/spare/new", None,
                                    {"Content-Length": str(size), "Expect": "100-continue"})
-        site.admin.close()
+        bench.admin.close()
         return response.status
 
     assert upload(1000 * MIB) == 507  # It would not fit anyway.
     time.sleep(2.5)  # The node looks every second.
-    assert site.state(spare) == "kept"
+    assert state(bench, spare) == "kept"
     assert upload(35 * MIB) == 507
-    wait_until("the deletion gives way", lambda: site.state(spare) == "expired")
-    assert site.state(wanted) == "kept"
+    wait_until("the deletion gives way", lambda: state(bench, spare) == "expired")
+    assert state(bench, wanted) == "kept"
     wait_until("room", lambda: os.statvfs(volume).f_bavail * os.statvfs(volume).f_frsize > 55 * MIB)
 
 
-def test_an_endless_upload_purges_nothing_on_a_nearly_empty_volume(make_node, small_disk):
+def test_an_endless_upload_purges_nothing_on_a_nearly_empty_volume(make_bench, small_disk):
     volume = small_disk(64)
-    site = Site(make_node({"storage": {"type": "fs", "path": f"{volume}/blobs"}}))
-    spare = site.deleted("spare", os.urandom(4 * MIB))
+    bench = make_bench({"storage": {"type": "fs", "path": f"{volume}/blobs"}})
+    spare = deleted(bench, "spare", os.urandom(4 * MIB))
     with suppress(OSError):  # The node may close the connection first.
-        site.admin.repo("PUT", "/spare/endless", (os.urandom(MIB) for _ in range(200)))
-    site.connect()
+        bench.admin.repo("PUT", "/spare/endless", (os.urandom(MIB) for _ in range(200)))
+    bench.sign_in()
     time.sleep(3.5)  # The node looks every second.
-    assert site.admin.repo("GET", "/spare/endless").status == 404 and site.state(spare) == "kept"
+    assert bench.admin.repo("GET", "/spare/endless").status == 404 and state(bench, spare) == "kept"
 
 
 def test_a_full_bucket_purges_only_what_the_default_keeps(make_cluster):
-    with closing(FailingBucket()) as bucket:
+    with closing(FailingBucket()) as bucket, ExitStack() as cleanup:
         cluster = make_cluster(bucket.storage(), QUICK_GARBAGE)
-        site = Site(cluster.others(cluster.leader())[0])
-        site.deleted("earlier", b"earlier")
-        site.deleted("wanted", b"wanted", keep_deleted="7d")
-        site.admin.put_repo("gone")
-        site.admin.put("/gone/file", b"repository")
-        site.admin.put("/earlier/later", b"later")
+        follower = cluster.others(cluster.leader())[0]
+        bench = cleanup.enter_context(closing(Bench(follower, follower.admin())))
+        deleted(bench, "earlier", b"earlier")
+        deleted(bench, "wanted", b"wanted", keep_deleted="7d")
+        bench.admin.put_repo("gone")
+        bench.admin.put("/gone/file", b"repository")
+        bench.admin.put("/earlier/later", b"later")
 
         bucket.rejections["PUT"] = 400, "XMinioAdminBucketQuotaExceeded"
-        assert site.admin.repo("PUT", "/earlier/new", b"new").status == 507
-        assert site.admin.repo("DELETE", "/earlier/later").status == 204
-        site.admin.must("DELETE", "/repositories/gone")
+        assert bench.admin.repo("PUT", "/earlier/new", b"new").status == 507
+        assert bench.admin.repo("DELETE", "/earlier/later").status == 204
+        bench.admin.must("DELETE", "/repositories/gone")
         contents = {b"earlier", b"wanted", b"repository", b"later"}
         wait_until("freed space", lambda: contents & set(bucket.objects.copy().values()) == {b"wanted"}, 60)
-        assert site.admin.must("GET", "/audit?action=deletion.give_way")["items"]
+        assert bench.admin.must("GET", "/audit?action=deletion.give_way")["items"]
         bucket.rejections.clear()
 
 
 @pytest.mark.parametrize("keys", [{}, {"keep_deleted": "7d"}], ids=("default", "explicit"))
-def test_a_lost_deleted_file_fails_checks_only_if_someone_asked_to_keep_it(make_node, tmp_path, keys):
-    site = Site(make_node(), tmp_path / "home")
-    site.deleted("files", b"lost", **keys)
-    site.admin.must("PUT", "/repositories/gone", {"repo": {"type": "file", "storage": "default", **keys}})
-    site.admin.put("/gone/other", b"lost too")
-    site.admin.must("DELETE", "/repositories/gone")
-    for path in site.objects().values():
+def test_a_lost_deleted_file_fails_checks_only_if_someone_asked_to_keep_it(make_bench, tmp_path, keys):
+    bench = make_bench()
+    deleted(bench, "files", b"lost", **keys)
+    bench.repository("file", "gone", **keys)
+    bench.admin.put("/gone/other", b"lost too")
+    bench.admin.must("DELETE", "/repositories/gone")
+    for path in objects(bench).values():
         os.unlink(path)
-    folder_storage(site.admin, tmp_path)
+    folder_storage(bench.admin, tmp_path)
     for command in ("check",), ("backup", "create", "backups"):
-        site.cli(*command, code=FAILED if keys else 0)
-        assert "files/file (deleted)" in site.cli.err and "gone/other (deleted)" in site.cli.err
+        bench.cli(*command, code=FAILED if keys else 0)
+        assert "files/file (deleted)" in bench.cli.err and "gone/other (deleted)" in bench.cli.err
 
 
-def test_deletions_can_be_undone_after_a_restore(make_node, tmp_path):
-    site = Site(make_node())
-    deletion = site.deleted("files", b"file")
-    site.admin.put_repo("gone")
-    site.admin.put("/gone/other", b"repository")
-    site.admin.must("DELETE", "/repositories/gone")
-    folder_storage(site.admin, tmp_path)
-    back_up(site.admin, [site.node])
+def test_deletions_can_be_undone_after_a_restore(make_bench, tmp_path):
+    bench = make_bench()
+    deletion = deleted(bench, "files", b"file")
+    bench.admin.put_repo("gone")
+    bench.admin.put("/gone/other", b"repository")
+    bench.admin.must("DELETE", "/repositories/gone")
+    folder_storage(bench.admin, tmp_path)
+    back_up(bench.admin, [bench.node])
 
-    restored = Site(make_node(), tmp_path / "home")
+    restored = make_bench()
     folder_storage(restored.admin, tmp_path)
-    restored.cli("backup", "restore", "backups", "--key-file", f"{site.node.data}/cluster.key")
-    restored.connect()
+    restored.cli("backup", "restore", "backups", "--key-file", f"{bench.node.data}/cluster.key")
+    restored.sign_in()
     for each in deletion, Deletions(restored.admin, "gone").of_repository():
         restored.cli("deletion", "undo", str(each))
     assert restored.admin.get("/files/file").body == b"file"

@@ -16,7 +16,7 @@ TRUST = ("SSL_CERT_FILE", "CURL_CA_BUNDLE", "REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA
 TRUST += ("NPM_CONFIG_CAFILE", "PIP_CERT")
 
 
-class Site:
+class TrialNodes:
     """One node without TLS and one with it."""
 
     def __init__(self, folder, common=None):

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """skopeo and containerd pull a tag every day under a week's cooldown, while upstream rebuilds it."""
-import contextlib
 import os
 import subprocess
 import tempfile
@@ -8,7 +7,6 @@ import tempfile
 import pytest
 
 from fake_clock import Clock, skip_days
-from format_bench import Bench
 from moving_names import IndexTag
 from oci import SRC, Skopeo, sha
 from pantera import PASSWORD, USER, wait_until
@@ -32,23 +30,22 @@ def containerd_client(tmp_path):
 
 @pytest.mark.long
 @pytest.mark.parametrize("weekdays", [(0, 3), range(7)], ids=["twice a week", "daily"])
-def test_a_month_of_pulls(make_node, tmp_path, ctr, weekdays):
+def test_a_month_of_pulls(make_bench, tmp_path, ctr, weekdays):
     clock, skopeo = Clock(tmp_path), Skopeo(tmp_path)
-    node = make_node(env=clock.env)
-    with contextlib.closing(Bench(node, node.admin())) as bench:
-        tag, builds = IndexTag(bench), {}
-        image = f"127.0.0.1:{node.port}/{tag.repo}/a/web:1"
-        for day in range(31):
-            skip_days(node, clock, day)
-            if day % 7 in weekdays:
-                builds[day] = tag.publish(0.5 - day, arm_delay=0.25)
-            copy = ["copy", "--all", *SRC, f"docker://{image}", f"dir:day{day}"]
-            if day < 7:
-                skopeo.run(*copy, fails="TOO_YOUNG")
-                continue
-            expected = builds[max(built for built in builds if built <= day - 7)]
-            skopeo.run(*copy)
-            assert sha((tmp_path / f"day{day}/manifest.json").read_bytes()) == expected, day
-            ctr("-n", f"day{day}", "content", "fetch", "--all-platforms", "--plain-http",
-                "--user", f"{USER}:{PASSWORD}", image)
-            assert expected in ctr("-n", f"day{day}", "images", "list"), day
+    bench = make_bench(env=clock.env)
+    tag, builds = IndexTag(bench), {}
+    image = f"{bench.host}/{tag.repo}/a/web:1"
+    for day in range(31):
+        skip_days(bench.node, clock, day)
+        if day % 7 in weekdays:
+            builds[day] = tag.publish(0.5 - day, arm_delay=0.25)
+        copy = ["copy", "--all", *SRC, f"docker://{image}", f"dir:day{day}"]
+        if day < 7:
+            skopeo.run(*copy, fails="TOO_YOUNG")
+            continue
+        expected = builds[max(built for built in builds if built <= day - 7)]
+        skopeo.run(*copy)
+        assert sha((tmp_path / f"day{day}/manifest.json").read_bytes()) == expected, day
+        ctr("-n", f"day{day}", "content", "fetch", "--all-platforms", "--plain-http",
+            "--user", f"{USER}:{PASSWORD}", image)
+        assert expected in ctr("-n", f"day{day}", "images", "list"), day

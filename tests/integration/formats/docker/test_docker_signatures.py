@@ -4,14 +4,12 @@
 import json
 import os
 import subprocess
-from contextlib import closing
 
 import pytest
 
 import tools
 from command_line import Cli
 from fake_clock import stopped_replica
-from format_bench import Bench
 from image_kinds import CONFIG, UNSCANNABLE, push, push_index, push_platforms
 from oci import OCI_INDEX, OCI_MANIFEST, code_of, expect, manifest, push_blob, referrers, sha, tags
 from pantera import PASSWORD, USER
@@ -35,7 +33,7 @@ UNSIGNED, ATTESTED = "has no signature", "such as a signed SBOM, but no signatur
 OTHER_KEY, OTHER_DIGEST = "not with a key in trusted_keys", "made for another digest"
 
 
-class Site:
+class SignedPromotion:
     """The image `app` in a staging repository, and a production repository that trusts `keys`."""
 
     def __init__(self, bench, keys):
@@ -72,14 +70,13 @@ def trusted_key(tmp_path):
 
 @pytest.fixture(name="site")
 def two_repositories(bench, key):
-    return Site(bench, key.public)
+    return SignedPromotion(bench, key.public)
 
 
 @pytest.fixture(name="dialect_site")
-def two_repositories_with_dialects(make_node, key):
-    node = make_node(env={f"PANTERA_DIALECTS_{name}_ENABLED": "true" for name in ("ARTIFACTORY", "NEXUS")})
-    with closing(Bench(node, node.admin())) as bench:
-        yield Site(bench, key.public)
+def two_repositories_with_dialects(make_bench, key):
+    env = {f"PANTERA_DIALECTS_{name}_ENABLED": "true" for name in ("ARTIFACTORY", "NEXUS")}
+    return SignedPromotion(make_bench(env=env), key.public)
 
 
 @FORMS
@@ -358,7 +355,7 @@ def test_real_cosign(bench, tmp_path, as_bundle):
     cosign("generate-key-pair --output-key-prefix other")
     cosign("trusted-root create --out root.json")
     (tmp_path / "sbom.json").write_text('{"bomFormat": "CycloneDX", "specVersion": "1.5", "components": []}')
-    site = Site(bench, None)
+    site = SignedPromotion(bench, None)
     cli = Cli(tmp_path / "home", f"http://127.0.0.1:{bench.node.api_port}").login()
     cli("repo", "edit", site.production, "--set", "trusted_keys=" + (tmp_path / "cosign.pub").read_text())
     digest = push_platforms(site.admin, site.source, "1")

@@ -16,7 +16,9 @@ APP = "images/app"
 COMMITS, BUILDS = {"match": "*:sha-*", "older_than": "7d"}, {"match": "app:prod", "keep_versions": 10}
 
 
-class Site(ImageSite):
+class AgingImageSite(ImageSite):
+    """One node with a clock that the test moves, so that retention finds old images."""
+
     def __init__(self, make_node, folder, release=None):
         self.clock, self.day = Clock(folder), 0
         node = make_node(env=self.clock.env, start=False)
@@ -68,12 +70,12 @@ class Site(ImageSite):
 
 @pytest.fixture(name="site")
 def site_fixture(make_node, tmp_path):
-    return Site(make_node, tmp_path)
+    return AgingImageSite(make_node, tmp_path)
 
 
 @pytest.mark.parametrize("release", [None, "0.6.0"])
 def test_what_a_run_has_kept_outlives_the_rules(make_node, tmp_path, release):
-    site = Site(make_node, tmp_path, release)
+    site = AgingImageSite(make_node, tmp_path, release)
     builds = [site.build(f"sha-{number}", "prod")[0] for number in range(3)]
     deployed = [site.build("sha-index")[0], site.build("sha-platform")[1]]
     site.wait(9)

@@ -58,7 +58,7 @@ class Caller:
         return json.loads(response.body) if response.body else None
 
 
-class World:
+class RouteServer:
     def __init__(self, node, mailbox, formats):
         self.node, self.mailbox, self.connection = node, mailbox, Client(node)
         self.numbers, self.repositories, self.callers = itertools.count(), set(), {}
