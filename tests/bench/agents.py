@@ -2,9 +2,7 @@
 """Three nodes with many simulated agents: first reports, heartbeats, `affected`, events and retention."""
 
 import concurrent.futures
-import contextlib
 import os
-import sqlite3
 import statistics
 import time
 
@@ -12,6 +10,7 @@ from fleet import Agent, agent_account, events_of, workload
 from image_site import ImageSite, image_of
 from load import DIR, option, say
 from pantera import Cluster, wait_until
+from replicas import select
 from sboms import cyclonedx
 
 AGENTS, WORKLOADS = int(option("agents", 200)), 2000
@@ -36,9 +35,8 @@ def workloads_of(number, images):
 
 def fleet_rows(node):
     """All that a heartbeat could change, apart from the workloads, whose changes raise `revision`."""
-    with contextlib.closing(sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)) as db:
-        queries = ("SELECT * FROM agent", "SELECT * FROM counter", "SELECT seq FROM audit")
-        return {(query, row) for query in queries for row in db.execute(query)}
+    queries = ("SELECT * FROM agent", "SELECT * FROM counter", "SELECT seq FROM audit")
+    return {(query, row) for query in queries for row in select(node, query)}
 
 
 def fill(site):

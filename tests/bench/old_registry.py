@@ -14,6 +14,7 @@ from deletions import delete_repository_for_good
 from job_issuer import job_token, key_set, trust_rule
 from load import option, say
 from pantera import Client, wait_until
+from replicas import select
 from upgrade import PATIENCE_SECONDS, join_others
 from upgrades import Traffic
 from writes import direct_cluster
@@ -90,8 +91,7 @@ def start_old(cluster):
 
 
 def number(node, query):
-    with contextlib.closing(sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)) as db:
-        return db.execute(query).fetchone()[0]
+    return select(node, query)[0][0]
 
 
 def wait_until_gone(node, selection):

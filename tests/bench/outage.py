@@ -3,7 +3,6 @@
 import contextlib
 import json
 import os
-import sqlite3
 import statistics
 import threading
 import time
@@ -13,6 +12,7 @@ from load import DIR, LUA, RUNS, bearer, wrk
 from npm_clients import Home
 from npm_kit import tgz
 from pantera import Cluster, Node, figure_of
+from replicas import select
 from upstream import Upstream
 
 PACKAGES, NAMES, ABSENCES_MAX = 100, 100_000, 75_000
@@ -67,8 +67,7 @@ def flood(cluster, origin):
         names = figure_of(admin, 'pantera_proxy_upstream_requests_total{repo="p",result="not_found"}')
     seconds = time.monotonic() - began
     time.sleep(10)  # for the last batches
-    with contextlib.closing(sqlite3.connect(f"file:{leader.data}/replica.db?mode=ro", uri=True)) as db:
-        rows, has_needed = db.execute("SELECT count(*), max(path = 'needed') FROM absence").fetchone()
+    [(rows, has_needed)] = select(leader, "SELECT count(*), max(path = 'needed') FROM absence")
     if rows > ABSENCES_MAX or not has_needed:
         raise SystemExit(f"scripts/bench: {rows} absences; the earlier one is among them: {has_needed}")
     return {"names": names, "seconds": round(seconds, 1), "rows": rows,

@@ -20,6 +20,7 @@ from many import HEADERS, WORKLOADS, make_groups
 from many_origin import Registry, content
 from npm_kit import document, tgz
 from origin import origin
+from replicas import select
 from s3 import S3
 from shipping import shipping_status
 from writes import direct_cluster
@@ -106,9 +107,8 @@ def disk_mib(folder):
 
 def tables_kib(node):
     """The size of each table with its indexes, from 64 KiB on."""
-    with contextlib.closing(sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)) as db:
-        return dict(db.execute("SELECT tbl_name, sum(pgsize) / 1024 AS kib FROM dbstat JOIN sqlite_schema "
-                               "USING (name) GROUP BY tbl_name HAVING kib >= 64 ORDER BY kib DESC"))
+    return dict(select(node, "SELECT tbl_name, sum(pgsize) / 1024 AS kib FROM dbstat JOIN sqlite_schema "
+                             "USING (name) GROUP BY tbl_name HAVING kib >= 64 ORDER BY kib DESC"))
 
 
 def sample(nodes, s3):

@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Long version lists. Since 0.6.0, a publish appends a row to the list's tail (ADR 0030)."""
-import sqlite3
-from contextlib import closing
 
 from compat_packages import content, drivers, publish
+from replicas import select
 
 WITHOUT_LIST = {"file", "maven", "gradle", "docker", "go"}
 APPENDED = 2
@@ -16,8 +15,7 @@ def formats(release):
 def tail_length(site, repo):
     query = ("SELECT count(*) FROM document_tail JOIN repository r ON r.id = repo_id "
              "WHERE r.name = ? AND position > 0")
-    with closing(sqlite3.connect(f"file:{site.node.data}/replica.db?mode=ro", uri=True)) as db:
-        return db.execute(query, (repo,)).fetchone()[0]
+    return select(site.node, query, repo)[0][0]
 
 
 def fill(site):

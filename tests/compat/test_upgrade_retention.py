@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the first runs of retention keep after an upgrade."""
-import contextlib
 import itertools
 import random
-import sqlite3
 
 import pytest
 
@@ -11,20 +9,20 @@ from backups import wait_job
 from fake_clock import backdate, stopped_replica
 from oci import make_group, make_repo, push_blob, push_image
 from pantera import wait_until
+from replicas import select
 from retention_site import import_aged
 from upgrades import TODAY, replace, run_release, wait_state
 
 
-def select(node, query):
-    with contextlib.closing(sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)) as db:
-        return {value for (value,) in db.execute(query)}
+def column(node, query):
+    return {value for (value,) in select(node, query)}
 
 
 def note_download(node, path):
     admin = node.admin()
     admin.put(f"/other/{path}", b"x")
     admin.get(f"/other/{path}")
-    wait_until("the download", lambda: path in select(node, "SELECT path FROM download"))
+    wait_until("the download", lambda: path in column(node, "SELECT path FROM download"))
 
 
 def days_pass(node):
@@ -36,10 +34,10 @@ def days_pass(node):
 
 def left_by_run(node):
     admin = node.admin()
-    wait_until("no other job", lambda: not select(node, "SELECT id FROM job WHERE state = 'running'"))
+    wait_until("no other job", lambda: not column(node, "SELECT id FROM job WHERE state = 'running'"))
     job = admin.must("POST", "/retention", status=(202,))
     assert wait_job([node], job["id"], admin.authorization)["state"] == "done"
-    return select(node, "SELECT path FROM artifact WHERE doc AND (path GLOB '*/_tags/*' OR path GLOB '*.sh')")
+    return column(node, "SELECT path FROM artifact WHERE doc AND (path GLOB '*/_tags/*' OR path GLOB '*.sh')")
 
 
 @pytest.mark.long
@@ -56,7 +54,7 @@ def test_files_stay_until_all_their_downloads_are_known(make_node):
     for path in (".tools/setup.sh", "plain.sh"):
         admin.put(f"/files/{path}", b"x")
     note_download(node, "first")
-    wait_until("the cluster's time", lambda: "settled_ms" in select(node, "SELECT name FROM counter"))
+    wait_until("the cluster's time", lambda: "settled_ms" in column(node, "SELECT name FROM counter"))
     days_pass(node)
     node.admin().get("/v2/all/app/manifests/member")
     node.admin().get("/files/.tools/setup.sh")
@@ -83,7 +81,7 @@ def run_daily(node):
     with stopped_replica(node) as db:
         db.execute("DELETE FROM job WHERE kind = 'retention'")
     finished = "SELECT kind FROM job WHERE state = 'done'"
-    wait_until("the daily run", lambda: "retention" in select(node, finished))
+    wait_until("the daily run", lambda: "retention" in column(node, finished))
 
 
 @pytest.mark.long
@@ -93,7 +91,7 @@ def test_the_daily_run_leaves_a_day_to_read_the_preview(make_node):
     admin = node.start().admin()
     make_repo(admin, "images", retention=[{"older_than": "5d"}])
     push_blob(admin, "images/app", b"a layer without a manifest")
-    wait_until("the cluster's time", lambda: "settled_ms" in select(node, "SELECT name FROM counter"))
+    wait_until("the cluster's time", lambda: "settled_ms" in column(node, "SELECT name FROM counter"))
     days_pass(node)
 
     replace(node, TODAY)
@@ -104,7 +102,7 @@ def test_the_daily_run_leaves_a_day_to_read_the_preview(make_node):
     with stopped_replica(node) as db:
         db.execute("UPDATE counter SET value = value - 86400000 WHERE name = 'retention_upgraded_ms'")
     run_daily(node)
-    assert not select(node, "SELECT path FROM artifact")
+    assert not column(node, "SELECT path FROM artifact")
 
 
 LIMITS = ({"keep_versions": 1}, {"keep_versions": 3}, {"older_than": "5d"}, {"older_than": "30d"})
@@ -145,7 +143,7 @@ def test_saved_rules_delete_no_more_than_in_0_7(make_node):
             admin.must("PUT", f"/repositories/{repo}",
                        {"repo": {"type": kind, "storage": "default", "retention": [rules[repo]]}})
             fill_at_random(admin, repo, kind)
-    wait_until("the cluster's time", lambda: "settled_ms" in select(node, "SELECT name FROM counter"))
+    wait_until("the cluster's time", lambda: "settled_ms" in column(node, "SELECT name FROM counter"))
     backdate(node, 10)
     before = previewed(node, rules)
 
@@ -173,7 +171,7 @@ def test_a_saved_rule_still_skips_the_imported_files_that_0_7_only_previewed(mak
     run_release(node, "0.7.0")
     node.start().admin().put_repo("files")
     import_aged(node.admin(), "files", "old.sh", 50)
-    wait_until("the cluster's time", lambda: "settled_ms" in select(node, "SELECT name FROM counter"))
+    wait_until("the cluster's time", lambda: "settled_ms" in column(node, "SELECT name FROM counter"))
     left_by_run(node)  # Now the daily run is not due.
     backdate(node, 10)
     node.admin().must("PATCH", "/repositories/files", {"repo": {"retention": [{"older_than": "5d"}]}})

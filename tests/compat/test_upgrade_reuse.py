@@ -1,20 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """An installation of 0.5.0 can still delete a version and publish it again, until it opts out."""
 
-import contextlib
-import sqlite3
 
 import pytest
 
 from pantera import wait_until
+from replicas import select
 from upgrades import TODAY, replace, run_release, wait_state
 
 JAR = "com/acme/lib/1.0/lib-1.0.jar"
 
 
 def has_rewrites(node):
-    with contextlib.closing(sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)) as db:
-        return db.execute("SELECT 1 FROM rewrite").fetchall()
+    return select(node, "SELECT 1 FROM rewrite")
 
 
 def create(admin, name, keys):

@@ -1,14 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """A proxy stores upstream's answers to searches, but only the latest ones."""
-import contextlib
-import os
-import sqlite3
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from drivers import FORMATS
 from pantera import Node
+from replicas import select
 
 KEPT = 1000
 SEARCHES = {"conan": "v2/conans/search?q=", "nuget": "query?q="}
@@ -32,9 +30,7 @@ def test_searches_do_not_fill_a_proxy(tmp_path, kind):
                 client.get(f"/proxy/{SEARCHES[kind.name]}w{number}")
 
         def stored(table):
-            replica = f"file:{os.path.join(node.data, 'replica.db')}?mode=ro"
-            with contextlib.closing(sqlite3.connect(replica, uri=True)) as db:
-                return set(db.execute(f"SELECT path FROM {table} WHERE path LIKE '.index/.search/%'"))
+            return set(select(node, f"SELECT path FROM {table} WHERE path LIKE '.index/.search/%'"))
 
         search([0])
         (first,) = stored("artifact")

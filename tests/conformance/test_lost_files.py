@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The answer for a lost file says "upload the file again". That works in every format, at once."""
 import os
-import sqlite3
 import uuid
-from contextlib import closing
 
 import pytest
 
@@ -12,6 +10,7 @@ from conditions import CONDITIONS
 from drivers import FORMATS
 from oci import call, make_repo, push_blob, sha
 from pantera import wait_until
+from replicas import select
 
 
 def every_format_but(name):
@@ -28,9 +27,8 @@ def site(tmp_path_factory):
 def lose_files(site, repo):
     query = ("SELECT DISTINCT b.key FROM artifact a JOIN blob b ON b.id = a.blob_id "
              "JOIN repository r ON r.id = a.repo_id WHERE r.name = ? AND a.doc IS NOT NULL")
-    with closing(sqlite3.connect(f"file:{site.cluster.leader().data}/replica.db?mode=ro", uri=True)) as db:
-        for key, in db.execute(query, (repo,)):
-            os.unlink(os.path.join(site.nodes[0].config["storage"]["path"], key))
+    for key, in select(site.cluster.leader(), query, repo):
+        os.unlink(os.path.join(site.nodes[0].config["storage"]["path"], key))
 
 
 def lose_and_send_again(site, kind, repo, requests):

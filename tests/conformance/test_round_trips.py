@@ -9,7 +9,6 @@ import gzip
 import hashlib
 import json
 import os
-import sqlite3
 import threading
 import time
 
@@ -20,6 +19,7 @@ from drivers import FORMATS
 from pantera import figure_of, wait_until
 from places import Rotating
 from relays import WEB_PAGE, Answer, Relay
+from replicas import select
 from slow_bucket import SlowBucket
 from upstream import Upstream
 
@@ -129,9 +129,8 @@ def flights_end(site):
 def caches_fill(site, proxy):
     """Waits until each node's cache folder has all files of the proxy."""
     flights_end(site)
-    with contextlib.closing(sqlite3.connect(f"file:{site.nodes[0].data}/replica.db?mode=ro", uri=True)) as db:
-        keys = db.execute("SELECT key FROM artifact JOIN blob b ON b.id = blob_id WHERE b.size > 0 "
-                          "AND repo_id = (SELECT id FROM repository WHERE name = ?)", [proxy]).fetchall()
+    keys = select(site.nodes[0], "SELECT key FROM artifact JOIN blob b ON b.id = blob_id WHERE b.size > 0 "
+                                 "AND repo_id = (SELECT id FROM repository WHERE name = ?)", proxy)
     assert keys
     patterns = [f"{node.data}/**/{key.replace('/', '_')}.*" for node in site.nodes for key, in keys]
     wait_until("the nodes have loaded the files", lambda: all(glob.glob(p, recursive=True) for p in patterns))

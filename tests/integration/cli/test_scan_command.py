@@ -1,11 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """`pantera scan`, with a stand-in for the tools and with the real ones."""
 
-import contextlib
 import json
 import pathlib
 import signal
-import sqlite3
 import sys
 
 import pytest
@@ -17,6 +15,7 @@ from download_record import affected, downloads
 from images import INDEX, pushed
 from oci import make_proxy, make_repo, sha
 from pantera import PASSWORD, USER, Node, certificates, wait_until
+from replicas import select
 from sboms import cyclonedx, layer_of, push_layer_image
 from scanners import syft_fixture
 
@@ -175,8 +174,7 @@ def test_an_interruption_and_the_time_limit_end_the_tool(bench, cli, tmp_path):
 
 def used_paths(node, repo):
     query = "SELECT path FROM download JOIN repository r ON r.id = repo_id WHERE r.name = ?"
-    with contextlib.closing(sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)) as db:
-        return [path for (path,) in db.execute(query, (repo,))]
+    return [path for (path,) in select(node, query, repo)]
 
 
 @pytest.mark.long

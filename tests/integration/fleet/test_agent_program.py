@@ -3,7 +3,6 @@
 
 import contextlib
 import pathlib
-import sqlite3
 import subprocess
 
 import pytest
@@ -12,6 +11,7 @@ from command_line import FAILED, SIGN_IN, USAGE, Cli
 from fleet import agent_account
 from kubernetes_lists import KubernetesLists, kube_object, pod, template
 from pantera import ROOT, figure, process_kib, wait_until
+from replicas import select
 
 ONE, TWO = "sha256:" + "1" * 64, "sha256:" + "2" * 64
 
@@ -33,8 +33,7 @@ def stored(admin, hostname):
     query = """SELECT w.kind || '/' || w.name, i.reference, i.digest, w.running
                FROM workload w, workload_image i, agent a
                WHERE i.id = w.image_id AND a.id = w.agent_id AND a.hostname = ?"""
-    with contextlib.closing(sqlite3.connect(f"file:{admin.node.data}/replica.db?mode=ro", uri=True)) as db:
-        return set(db.execute(query, [hostname]))
+    return set(select(admin.node, query, hostname))
 
 
 def test_pods_and_templates_are_reported_under_their_workloads(admin, cli, kubernetes):

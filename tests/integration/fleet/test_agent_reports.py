@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Agents register, send heartbeats, and replace their inventories."""
-import contextlib
 import json
-import sqlite3
 
 import pytest
 
@@ -10,18 +8,15 @@ from fake_clock import Clock
 from fleet import Agent, agent_account, inventory, workload
 from panguard import ask
 from pantera import wait_until
+from replicas import select
 
 DIGEST = "sha256:" + "a" * 64
 
 
-def select(admin, query, *values):
-    with contextlib.closing(sqlite3.connect(f"file:{admin.node.data}/replica.db?mode=ro", uri=True)) as db:
-        return db.execute(query, values).fetchall()
-
-
 def stored(admin, agent):
-    return select(admin, "SELECT w.name, i.reference, w.running FROM workload w, workload_image i, agent a "
-                         "WHERE i.id = w.image_id AND a.id = w.agent_id AND a.uuid = ? ORDER BY 1", agent.id)
+    query = ("SELECT w.name, i.reference, w.running FROM workload w, workload_image i, agent a "
+             "WHERE i.id = w.image_id AND a.id = w.agent_id AND a.uuid = ? ORDER BY 1")
+    return select(admin.node, query, agent.id)
 
 
 def test_an_agent_belongs_to_its_account(admin):
@@ -51,7 +46,7 @@ def test_only_the_difference_is_written(admin):
     agent.report()
     assert not stored(admin, agent)
     remembered = "SELECT 1 FROM former_use f, workload_image i WHERE i.id = f.image_id AND i.digest = ?"
-    assert len(select(admin, remembered, DIGEST)) == 7
+    assert len(select(admin.node, remembered, DIGEST)) == 7
 
 
 def test_a_bad_report_changes_nothing(admin):
@@ -96,7 +91,7 @@ def test_untidy_references_are_accepted(admin):
     agent.report(*(workload("web", image) for image in [*references, "x" + "ü" * 2000]))
     for image, parts in references.items():
         query = "SELECT path, tag, pinned_digest FROM workload_image WHERE reference = ?"
-        assert select(admin, query, image) == [parts], image
+        assert select(admin.node, query, image) == [parts], image
 
 
 def test_an_inventory_without_an_origin_cannot_take_a_name_that_has_one(admin):
@@ -116,6 +111,6 @@ def test_a_report_from_the_future_does_not_stay_current(make_node, tmp_path):
     Agent(agent_account(node.admin()), "ahead").report(workload("web", "app:1"))
     admin = node.admin()
     ahead = "SELECT 1 FROM agent WHERE max(offline_ms, outdated_ms) > unixepoch() * 1000 + 1000"
-    assert select(admin, ahead)
+    assert select(admin.node, ahead)
     clock.set("+0")
-    wait_until("the deadlines", lambda: not select(admin, ahead))
+    wait_until("the deadlines", lambda: not select(admin.node, ahead))

@@ -4,14 +4,12 @@
 Three nodes play the public registries, the connected side and the isolated side. Each build runs a real
 client on a new workstation, and asks for the newest version of each package. A month passes on the isolated
 node between deliveries, so its records of deletions and its idempotency keys expire."""
-import contextlib
 import io
 import itertools
 import json
 import os
 import re
 import shlex
-import sqlite3
 import zipfile
 from pathlib import Path
 
@@ -26,6 +24,7 @@ from fake_clock import Clock, skip_days
 from go_kit import module_zip
 from maven_kit import QUICK
 from pantera import ROOT, wait_until
+from replicas import select
 from tools import script
 from workstation import Workstation
 
@@ -289,10 +288,8 @@ class Drill:
         self.cli["inside"] = self.sign_in("inside")
 
     def inside_forgets_deletions(self):
-        replica = f"file:{self.nodes['inside'].data}/replica.db?mode=ro"
-        with contextlib.closing(sqlite3.connect(replica, uri=True)) as db:
-            wait_until("the end of the deletion",
-                       lambda: not db.execute("SELECT 1 FROM deleted_artifact").fetchall())
+        wait_until("the end of the deletion",
+                   lambda: not select(self.nodes["inside"], "SELECT 1 FROM deleted_artifact"))
 
 
 @pytest.mark.parametrize("client", [Npm, Maven, Pip, Go, Cargo, Skopeo], ids=lambda c: c.__name__.lower())

@@ -1,10 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The name and version in the headers of an import: search finds them, and nothing else trusts them."""
-import contextlib
 import hashlib
 import io
 import json
-import sqlite3
 import tarfile
 import urllib.parse
 
@@ -13,6 +11,7 @@ import pytest
 from backup_site import BackupSite
 from deletions import Deletions
 from pantera import wait_until
+from replicas import select
 
 DATA = b"the bytes"
 SHA256 = hashlib.sha256(DATA).hexdigest()
@@ -52,9 +51,8 @@ def user(admin, name, permissions):
 
 def rows(node):
     """How many labels the node has, and how many its index finds."""
-    with contextlib.closing(sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)) as db:
-        return db.execute("SELECT (SELECT count(*) FROM import_label), count(*) FROM local_label_search "
-                          "WHERE name MATCH 'firmware'").fetchone()
+    return select(node, "SELECT (SELECT count(*) FROM import_label), count(*) FROM local_label_search "
+                        "WHERE name MATCH 'firmware'")[0]
 
 
 def npm_package():

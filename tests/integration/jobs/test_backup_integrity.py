@@ -14,6 +14,7 @@ from backups import put_storage
 from deletions import Deletions, delete_for_good
 from drivers import FORMATS
 from pantera import ROOT, figure_of, wait_until
+from replicas import select
 
 
 @pytest.fixture
@@ -42,10 +43,8 @@ def test_metadata_backup_has_the_indexes_of_every_format(make_site):
         first.put_repository(f"r-{kind}", kind.name)
         publish(first, kind, "1.0.0")
     first.back_up(metadata_only=True)
-    db = sqlite3.connect(f"file:{first.node.data}/replica.db?mode=ro", uri=True)
-    layers = {key[-32:] for key, in db.execute(
-        "SELECT key FROM blob b JOIN artifact a ON a.blob_id = b.id WHERE path GLOB '*/_blobs/*'")}
-    db.close()
+    query = "SELECT key FROM blob b JOIN artifact a ON a.blob_id = b.id WHERE path GLOB '*/_blobs/*'"
+    layers = {key[-32:] for key, in select(first.node, query)}
     assert layers and not layers & {path.name for path in objects(first.backups)}
     for kind in FORMATS:
         publish(first, kind, "1.1.0")

@@ -5,7 +5,6 @@ import base64
 import contextlib
 import json
 import pathlib
-import sqlite3
 from urllib.parse import quote
 
 import pytest
@@ -18,7 +17,7 @@ from nuget_kit import nupkg
 from oci import make_proxy, make_repo
 from pantera import PASSWORD, USER, import_file, wait_until
 from pydist import wheel
-from replicas import check_replicas
+from replicas import check_replicas, select
 from sboms import CYCLONEDX, SYFT_TYPES, attach, cyclonedx, push_image_with_syft_sbom, spdx
 from upgrades import TODAY, make_leader, replace, run_previous, wait_state
 
@@ -27,8 +26,7 @@ DSSE = "application/vnd.dsse.envelope.v1+json"
 
 
 def number(node, query):
-    with contextlib.closing(sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)) as db:
-        return db.execute(query).fetchone()[0]
+    return select(node, query)[0][0]
 
 
 def listed(client, package, repo, which):

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Retention frees all manifests and layers that nothing needs, and none that a push relies on."""
-import contextlib
 import json
-import sqlite3
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -28,6 +26,7 @@ from oci import (
     tags,
 )
 from pantera import wait_until
+from replicas import select
 
 OLD = [{"older_than": "5d"}]
 OLD_TAGS = [{"match": "*/_tags/*", "older_than": "5d"}]
@@ -62,8 +61,7 @@ class Registry:
         self.run([])  # now the daily run is not due
 
     def select(self, query):
-        with contextlib.closing(sqlite3.connect(f"file:{self.node.data}/replica.db?mode=ro", uri=True)) as db:
-            return db.execute(query).fetchall()
+        return select(self.node, query)
 
     def paths(self):
         """From the rows, because a request would count as a use."""

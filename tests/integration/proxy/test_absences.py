@@ -2,12 +2,12 @@
 """A proxy keeps "not there" for outages, waits for no silent upstream, and hides nothing that exists."""
 import contextlib
 import json
-import sqlite3
 import threading
 
 import pytest
 
 from pantera import figure_of, wait_until
+from replicas import select
 from upstream import Upstream
 
 EXPIRED = {"metadata": {"ttl": "0s"}, "negative": {"ttl": "0s"}}
@@ -23,8 +23,7 @@ def publish(up, name, *versions):
 
 def wait_stored(node, repo, path):
     query = "SELECT 1 FROM absence JOIN repository ON id = repo_id WHERE name = ? AND instr(path, ?)"
-    with contextlib.closing(sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)) as db:
-        wait_until("the absence", lambda: db.execute(query, (repo, path)).fetchall())
+    wait_until("the absence", lambda: select(node, query, repo, path))
 
 
 def proxy(bench, kind, up=None, **keys):

@@ -9,7 +9,6 @@ All formats share one cluster, except for two whose clients insist on TLS. The t
 program, so their drivers stand in."""
 import contextlib
 import shutil
-import sqlite3
 import threading
 from types import SimpleNamespace
 
@@ -21,6 +20,7 @@ from conditions import KINDS
 from front import Front
 from pantera import Cluster, wait_until
 from relays import WEB_PAGE, Relay
+from replicas import select
 
 CLIENTS = {
     "quick": ["skopeo"],
@@ -126,9 +126,7 @@ class Drill:
         self.admin.must("PUT", "/repositories/last", {"repo": repo})
         self.admin.get("/last/no/file", 404)
         query = "SELECT 1 FROM absence WHERE path = 'no/file'"
-        replica = f"file:{self.admin.node.data}/replica.db?mode=ro"
-        with contextlib.closing(sqlite3.connect(replica, uri=True)) as db:
-            wait_until("the row", lambda: db.execute(query).fetchall())
+        wait_until("the row", lambda: select(self.admin.node, query))
 
     def publish_newer(self):
         """Somebody also looks at the tag and the branch, but fetches nothing that they name."""

@@ -1,15 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """A proxy sends a file before its copy is durable. The row waits for the copy; readers wait for the row."""
-import contextlib
 import gzip
 import os
-import sqlite3
 
 import pytest
 
 from disks import slow_disk
 from pantera import figure_of, wait_until
 from proxies import offer, put_proxy
+from replicas import select
 from upstream import Upstream
 
 FOREVER_MS = 600_000
@@ -32,8 +31,7 @@ def mirror_on(node, up):
 
 
 def rows_of(node):
-    with contextlib.closing(sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)) as db:
-        return {path for path, in db.execute("SELECT path FROM artifact")}
+    return {path for path, in select(node, "SELECT path FROM artifact")}
 
 
 def test_clients_do_not_wait_for_the_disk(make_node, up):

@@ -1,11 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """A file repository with `build_cache` evicts at its quota, and leaves no trace of its traffic."""
 
-import contextlib
 import hashlib
 import os
 import re
-import sqlite3
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -13,6 +11,7 @@ import pytest
 from backup_site import objects
 from backups import back_up, folder_storage
 from pantera import PASSWORD, Client, wait_until
+from replicas import select
 from workstation import Workstation
 
 ENTRY_BYTES = 1000
@@ -29,20 +28,14 @@ def signed_in(node, folder):
     return Workstation(folder, {"PANTERA_USER_PASS": PASSWORD, "PANTERA_URL": url})
 
 
-def query(node, statement):
-    with contextlib.closing(sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)) as db:
-        return db.execute(statement).fetchall()
-
-
 def row_counts(node):
-    tables = query(node, "SELECT name FROM sqlite_master WHERE type = 'table' AND rootpage > 0")
-    return {name: query(node, f'SELECT count(*) FROM "{name}"')[0][0] for (name,) in tables}
+    tables = select(node, "SELECT name FROM sqlite_master WHERE type = 'table' AND rootpage > 0")
+    return {name: select(node, f'SELECT count(*) FROM "{name}"')[0][0] for (name,) in tables}
 
 
 def used_pages(node):
-    return query(node, "SELECT page_count - freelist_count FROM pragma_page_count, pragma_freelist_count")[0][
-        0
-    ]
+    query = "SELECT page_count - freelist_count FROM pragma_page_count, pragma_freelist_count"
+    return select(node, query)[0][0]
 
 
 class Traffic:
@@ -64,15 +57,15 @@ class Traffic:
 
     def use_hot_entries(self):
         """Nodes report downloads every two seconds, so this waits for the report."""
-        newest = query(self.node, "SELECT max(modified_ms) FROM artifact")[0][0]
+        newest = select(self.node, "SELECT max(modified_ms) FROM artifact")[0][0]
         for path, data in self.hot.items():
             assert self.clients[-1].get(path).body == data
         used = f"SELECT 1 FROM download WHERE path LIKE 'hot/%' AND used_ms > {newest}"
-        wait_until("the report of the downloads", lambda: len(query(self.node, used)) == len(self.hot))
+        wait_until("the report of the downloads", lambda: len(select(self.node, used)) == len(self.hot))
 
     def is_within_quota(self):
         stats = "SELECT bytes FROM repository_stats JOIN repository ON id = repo_id WHERE name = 'cache'"
-        return query(self.node, stats)[0][0] <= self.entries * ENTRY_BYTES
+        return select(self.node, stats)[0][0] <= self.entries * ENTRY_BYTES
 
     def write(self, count):
         with ThreadPoolExecutor(8) as pool:
@@ -87,7 +80,7 @@ class Traffic:
         self.use_hot_entries()
 
     def settle(self):
-        wait_until("garbage collection", lambda: not query(self.node, "SELECT 1 FROM garbage"), 120)
+        wait_until("garbage collection", lambda: not select(self.node, "SELECT 1 FROM garbage"), 120)
 
 
 def grown_tables(before, after, slack):
@@ -99,10 +92,10 @@ def test_hot_entries_stay_and_ten_times_the_quota_leaves_no_rows(make_node):
     traffic = Traffic([node], entries=60)
     admin = traffic.clients[0]
     traffic.turn()
-    cold = query(node, "SELECT path FROM artifact WHERE path NOT IN (SELECT path FROM download)")
+    cold = select(node, "SELECT path FROM artifact WHERE path NOT IN (SELECT path FROM download)")
     traffic.write(40)
     assert all(admin.repo("HEAD", path).status == 200 for path in traffic.hot)
-    assert len(set(cold) - set(query(node, "SELECT path FROM artifact"))) >= 23
+    assert len(set(cold) - set(select(node, "SELECT path FROM artifact"))) >= 23
     traffic.settle()
     before = row_counts(node)
 
@@ -112,7 +105,7 @@ def test_hot_entries_stay_and_ten_times_the_quota_leaves_no_rows(make_node):
     assert 54 <= after["artifact"] <= 60  # The quota of all proxies does not apply.
     assert grown_tables(before, after, slack=40) == {}
     orphans = "SELECT path FROM download WHERE path LIKE 'cas/%' AND path NOT IN (SELECT path FROM artifact)"
-    assert query(node, orphans) == []
+    assert select(node, orphans) == []
     assert after["deleted_artifact"] == after["deletion"] == 0
 
 
@@ -255,14 +248,14 @@ def test_a_missing_entry_is_no_loss_unless_a_real_file_shares_it(make_node, tmp_
     folder_storage(admin, tmp_path)
     machine.run("pantera backup create backups")
     machine.run("pantera check --repair")
-    assert query(node, "SELECT path FROM artifact") == []
+    assert select(node, "SELECT path FROM artifact") == []
 
     for path in ("/cache/entry", "/files/release.zip"):
         admin.put(path, b"precious")
     lose(b"precious")
     assert "files/release.zip" in machine.run("pantera backup create backups", 1)
     machine.run("pantera check --repair", 1)
-    assert ("release.zip",) in query(node, "SELECT path FROM artifact")
+    assert ("release.zip",) in select(node, "SELECT path FROM artifact")
 
 
 def test_only_a_cache_answers_the_probes_of_nix_and_turborepo(bench):

@@ -3,11 +3,9 @@
 
 import io
 import os
-import sqlite3
 import struct
 import uuid
 import zipfile
-from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -16,6 +14,7 @@ from backups import wait_job
 from client_habits import Dotnet
 from nuget_kit import SPEC
 from pantera import PASSWORD, USER, Client
+from replicas import select
 from workstation import Workstation
 
 SYMBOLS = '<packageTypes><packageType name="SymbolsPackage"/></packageTypes>'
@@ -184,8 +183,7 @@ def is_derived(data, build):
 
 def pdb_rows(bench, repo):
     query = "SELECT path FROM artifact JOIN repository r ON r.id = repo_id WHERE r.name = ? AND path LIKE ?"
-    with closing(sqlite3.connect(f"file:{bench.node.data}/replica.db?mode=ro", uri=True)) as db:
-        return [path for (path,) in db.execute(query, (repo, ".symbols/%"))]
+    return [path for (path,) in select(bench.node, query, repo, ".symbols/%")]
 
 
 PROJECT = """<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net10.0</TargetFramework>
