@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the contents of stored files. It follows every upload, so it is no row in the list of jobs, but a
- * chain of callbacks on the leader. One round:
+/* Finds out which packages the stored files contain, by reading image manifests, SBOMs and the
+ * dependencies of packages. This is periodic work on the leader. The steps of one round:
  *
- *     queue the new files -> read some queued ones, one at a time -> store the results
+ *   1. files_queue queues the files that have arrived since the cursor, which is a file's number.
+ *   2. files_read takes some files from the queue.
+ *   3. For each one: file_open_next -> on_file_open -> file_read (pool) -> on_file_read -> file_end.
+ *   4. results_store stores the results, in batches.
  *
- * Reading a manifest includes its doubtful layers, which can show that it is an image after all. */
+ * A manifest that does not look like an image can have *doubtful layers*. It counts as an image if one of
+ * them is an archive or is missing, so layer_open_next checks each of them before file_end. */
 #include <string.h>
 #include <unistd.h>
 
@@ -32,6 +36,7 @@ enum {
     ROUND_ROWS = 10000,
 };
 
+/* What lasts from one round to the next. */
 static struct {
     int64_t cursor; /* can be ahead of the stored one, if the files between have no contents */
     uint64_t repo_generation;
@@ -41,12 +46,12 @@ static struct round {
     struct periodic_run *run;
     struct worker *worker;
     struct arena *arena;
-    bool has_new_files;
+    bool has_new_files; /* This round has seen uploads, so it is kept short. */
     uint64_t until_ms;
     struct content_file files[ROUND_FILES];
     unsigned count, done;
-    json_t *batches; /* each one is the `files` of a contents.put */
-    size_t batch_rows, rows;
+    json_t *batches;         /* each one is the `files` of a contents.put */
+    size_t batch_rows, rows; /* in the last batch, and in all batches */
 
     struct work work;
     struct file_inventory inventory;
@@ -55,7 +60,7 @@ static struct round {
         int64_t bytes; /* of the layers so far, which S3 sends whole */
         int fd;
         size_t size;
-        bool is_archive, is_any_uncached;
+        bool is_archive, is_any_uncached; /* the last layer read is an archive; a proxy lacks some layer */
     } layers;
     enum err err;
     struct why why;

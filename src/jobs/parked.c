@@ -1,6 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Moves parked objects to their bucket once it has room, and deletes the pieces of those that the collector
- * has deleted meanwhile (pantera/meta/artifacts/parked.h). */
+/* An index is *parked* when its bucket is full: its bytes wait in the replica, as rows called pieces
+ * (pantera/meta/artifacts/parked.h). This periodic work moves each parked object to its bucket once that
+ * has room:
+ *
+ *     object_next -> object_move -> on_moved -> pieces_delete -> on_pieces_deleted -> object_next
+ *
+ * If the garbage collector has deleted the object meanwhile, only its pieces are deleted. */
 #include "pantera/meta/artifacts/parked.h"
 
 #include <stdio.h>

@@ -1,9 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Rebuilds the files that consist of a lost object, if the server derived them from other files
- * (pantera/registry/mend.h), and lists files again whose objects have arrived since. A worker does the work,
- * because only workers have the formats:
+/* The part of the job `check` that repairs indexes and other files that the server derives from uploads
+ * (pantera/registry/mend.h). It has two entry points:
  *
- *   job → worker_call_begin (worker) → registry_rebuild → on_rebuilt (worker) → worker_call_back (job) */
+ *   - rebuild_object rebuilds the files that are stored in one lost object, which are called its *users*.
+ *   - rebuilds_review goes through the hosted repositories. It handles the *records* that earlier rebuilds
+ *     have left as hidden files: it lists the files again that a rebuild had to leave out
+ *     (REBUILD_UNLISTED), and reports the notes (REBUILD_NOTES). A repair also reports files that are
+ *     unlisted without a record.
+ *
+ * Only workers have the formats, so the job's thread hands each step to a worker and waits:
+ *
+ *   worker_call_run (job) → worker_call_begin (worker) → on_rebuilt (worker) → worker_call_back (job) */
 #include <stdio.h>
 #include <string.h>
 
@@ -184,7 +191,7 @@ enum err rebuild_object(struct job *j, const char *store, const struct bad_objec
 
 struct review {
     struct job *job;
-    bool repairs;
+    bool repairs; /* false: the check only reports */
     bool has_lost_objects;
     const char *repo;
     int64_t repo_id;
@@ -209,6 +216,8 @@ static enum err note_report(const struct review *r, const struct artifact_row *r
     return OK;
 }
 
+/* Lists the file of one REBUILD_UNLISTED record. ERR_AGAIN from the worker means that the index still
+ * lacks the file. */
 static enum err file_relist(const struct review *r, const struct artifact_row *row, bool *ret_is_settled,
                             struct why *why)
 {

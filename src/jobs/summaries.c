@@ -4,7 +4,11 @@
  *
  *     choose a package -> read a file of its latest version -> read its index, if needed -> note the result
  *
- * One operation stores the results. The pause between rounds leaves the processor to the requests. */
+ * One operation stores the results. The pause between rounds leaves the processor to the requests.
+ *
+ * A *subject* is a package to look at. Its `doc` is the number of a new file, or 0 if its summary is due.
+ * The cursor is the number of the last file that was seen. A result gets a "path" only if the summary is
+ * read again; otherwise it can only have the files that the index marks as yanked. */
 #include <string.h>
 #include <unistd.h>
 
@@ -32,6 +36,7 @@ enum {
     CURSOR_LAG = 2000, /* The stored cursor may be this far behind, so that plain files cause few writes. */
 };
 
+/* What lasts from one round to the next. */
 static struct {
     int64_t cursor;
     uint64_t repo_generation;
@@ -228,6 +233,7 @@ static void package_begin(const struct repo *repo)
     current.yanked = json_in(a, json_array());
     current.result =
         json_in(a, json_pack("{s:I, s:s}", "repo_id", (json_int_t)repo->id, "name", current.subject->name));
+    /* The summary would come from the same file as before, or from none, so only the yanks can differ. */
     if (!is_due && (!*source || (described && strcmp(described, source) == 0))) {
         index_load();
         return;
@@ -260,6 +266,8 @@ static void round_end(struct periodic_run *run)
         on_stored);
 }
 
+/* Also sets current.format. A new file matters only if its format has manifests, and only at the package's
+ * last new file. */
 static bool subject_is_wanted(const struct repo *repo)
 {
     current.format = repo ? format_find(repo->format) : NULL;

@@ -13,7 +13,7 @@ enum { LOOK_EVERY_MS = 500 };
 
 struct watched {
     struct storage_place *place;
-    const json_t *claims;
+    const json_t *claims; /* the claim ids that the cluster's markers can have (owners.h) */
     const char *after;
     char marker[MARKER_NAME_SIZE], piece[MARKER_NAME_SIZE]; /* the newest ones so far */
     uint64_t until_ms;                                      /* monotonic; 0: the watch is over */
@@ -62,6 +62,7 @@ static enum err piece_newest(const struct storage_map *m, struct watched *p, str
     return e;
 }
 
+/* Updates p->marker, and p->piece for a cluster without markers. */
 static enum err look(const struct storage_map *m, struct watched *p, struct why *why)
 {
     enum err e = storage_place_open(m, p->place, why);
@@ -74,6 +75,7 @@ static enum err look(const struct storage_map *m, struct watched *p, struct why 
     return storage_place_fail(p->place, e, why);
 }
 
+/* Starts the watch if the place has any sign of the cluster. */
 static enum err look_first(const struct storage_map *m, struct watched *p, struct why *why)
 {
     struct marker newest = { .interval_s = MARKER_INTERVAL_MAX_S };
@@ -84,6 +86,7 @@ static enum err look_first(const struct storage_map *m, struct watched *p, struc
     return e;
 }
 
+/* Fails with CONFLICT if there is a newer sign than at the last look. */
 static enum err look_again(const struct storage_map *m, struct watched *p, struct why *why)
 {
     struct watched before = *p;

@@ -1,5 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds each storage of a backup among those of the new cluster: by its address, its content or its name. */
+/* Decides for a restore where each storage of the backup is read from, and where the restored cluster will
+ * keep its objects (storage_map.h). The *first* cluster made the backup. A place is *inherited* if the
+ * backup defines it, and *defined* if the new cluster does. storage_map_make takes these steps:
+ *
+ *   1. defined_load and inherited_load read the definitions of both clusters.
+ *   2. storage_find sets each storage's source. With --keep-storages or a base backup, source_find looks
+ *      for a defined place with the same address, one of its objects or one of its ownership markers, and
+ *      then for one with the same name. Otherwise the source is the inherited place.
+ *   3. With --keep-storages, the destination is the source, and inherited_review rejects a mix of moved
+ *      and original storages. Without it, the destination is the new cluster's storage `default`.
+ *
+ * A storage that nothing uses only needs a destination, which is found by its name or address. */
 #include "src/jobs/backup/storage_map.h"
 
 #include <string.h>
@@ -154,6 +165,7 @@ static enum err source_find(const struct storage_map *m, struct mapped_storage *
 {
     struct storage_place *named = defined_by_name(m, s->inherited.name);
 
+    /* The place with the same name is tried first, and then the others. */
     for (unsigned i = 0; i <= m->defined_count; i++) {
         struct storage_place *p = i == 0 ? named : &m->defined[i - 1];
         /* An interrupted copying leaves objects in its destination. */

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Collects parts for a request, on the node that got it (pantera/registry/parts.h). It runs the job's own
- * code, so each thread has a `struct job`, which does not appear in the list of jobs.
+/* Deletes the manifests and layers that an image leaves behind when a request deletes it. The request
+ * places an *order* on its own node (pantera/registry/parts.h):
  *
- * One collection serves all waiting orders for its package, so deleting many images of one name does not read
- * its manifests once for each. */
+ *   jobs_collect_parts (worker) → thread_main → collect → parts_sweep → orders_answer → on_back (worker)
+ *
+ * This is the retention job's own code, so each thread has a `struct job`, which does not appear in the
+ * list of jobs. One *collection* serves all waiting orders for its package, so deleting many images of one
+ * name does not read its manifests once for each. */
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>

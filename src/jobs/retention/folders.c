@@ -3,7 +3,10 @@
  *
  * The files of a folder belong to different packages, which are evaluated one after the other. So the judge
  * ranks a folder and its siblings when it first meets one of their files, before it has deleted any of
- * them. */
+ * them.
+ *
+ * ranks.c sorts verdicts, so a folder is ranked as a verdict whose `version` is the folder's path. If the
+ * newest folder has blocked files, an older one with fewer of them is kept as its *stand-in*. */
 #include <limits.h>
 #include <string.h>
 

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Groups the files of a package into versions and builds, and gathers their facts (trial.h). */
+/* Groups the files of a package into versions and builds, and gathers their facts (trial.h).
+ *
+ * A version's *own* files are the rows that name it, and they come first in `files`. The rest are deleted
+ * with it: files that the server derived from it, and files without a version in its folder. A *companion*
+ * accompanies another file, as a signature does. A *build* is one upload of a Maven snapshot or the like.
+ * A file's *role* is what its format reads from its path (struct file_identity). */
 #include <string.h>
 
 #include "pantera/base/json.h"

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Spares the versions that clients get without naming a version: the latest one, the newest of each suite or
- * platform, and those that a tag points to (trial.h). */
+ * platform, and those that a tag points to (trial.h).
+ *
+ * A *place* is such a suite or platform. To *spare* a version is to keep it although a rule matches it. */
 #include <string.h>
 
 #include "pantera/base/budget.h"

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds out whether a version that stays needs one that the rules would delete
- * (package_model.links).
+/* Finds out whether a version that stays needs one that the rules would delete, as a POM needs its parent.
+ *
+ * The format reads two lists of *keys* from each linking file, such as a POM: those that the file
+ * *offers*, and those that it *needs* (package_model.links). A file that needs a key is a *user* of that
+ * key. links_need collects the keys that the version offers, and looks for a user that stays.
  *
  * The answer comes from the files themselves, so it also covers what older releases have stored. They are
  * only read if a version that offers something is about to go. Then the linking files of all hosted
@@ -171,6 +174,8 @@ struct search {
     const char *reason;
 };
 
+/* Adds the keys that a file offers. With `only_file`, it adds just the first one, which stands for the
+ * file itself; the others stand for its whole version. */
 static enum err offers_add(struct search *s, const char *path, const struct artifact_row *row, bool only_file,
                            struct why *why)
 {

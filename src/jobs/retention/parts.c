@@ -3,7 +3,13 @@
  * layers, in the order of their plan (parts_plan.h).
  *
  * If a push has relied on a part meanwhile, its deletion fails. The plan then keeps that part with all that
- * it needs, none of which has had its turn yet, and the sweep goes on with the rest. */
+ * it needs, none of which has had its turn yet, and the sweep goes on with the rest.
+ *
+ * parts_sweep takes these steps: parts_plan_make -> doomed_delete -> marks_delete. A *mark* is a hidden
+ * copy of a manifest whose deletion has begun, from which a later run can still find its layers. A part is
+ * *released* if it belonged to a deleted image, and has *rested* if it was neither changed nor downloaded
+ * for a day. Each part is first prepared as a deletion (deletion_prepare), and noted in the plan once that
+ * is committed (deletion_note). */
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "src/jobs/retention/freed.h"
@@ -14,7 +20,8 @@ enum { PREPARED_AT_ONCE = 1000, PLANS_MAX = 3 };
 
 static const struct file_dates_seen any_dates = { ANY_DATE, ANY_DATE };
 
-/* The part whose mark passes the node's release on when the node is gone; or NULL. */
+/* The manifest that gets a mark when this node is deleted: the node itself, or the manifest that a tag
+ * names. NULL: the node is a layer or is not released, so it needs none. */
 static struct part_node *part_to_mark(struct part_node *node)
 {
     if (!(node->sets & PART_RELEASED) || node->part.hidden)

@@ -1,6 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decides which parts of a package, such as manifests and layers, are deleted, and in which order
- * (parts_plan.h). */
+ * (parts_plan.h).
+ *
+ * parts_plan_make takes these steps:
+ *
+ *   1. parts_graph_list makes a node for each part and tag, and candidates_find_by_rows picks the
+ *      *candidates* for deletion. If there are none, or the same rows gave an empty plan before, it ends
+ *      here.
+ *   2. parts_graph_link reads the manifests. candidates_find_by_graph then corrects the candidates, above
+ *      all for the *released* parts, which belonged to a deleted image.
+ *   3. decide finds the parts that must stay, with all that they need. The others are *doomed*, and
+ *      order_find sorts them.
+ *   4. needed_parts_keep and whole_images_keep keep some more parts, and decide again if they did.
+ *
+ * A *hidden* part, such as a layer, cannot be pulled by name. A part has *rested* if it was neither
+ * changed nor downloaded for a day. A *mark* is a hidden copy of a manifest whose deletion has begun; it
+ * is *spent* once that deletion has ended. judge->order is set if a request asked for the plan, and NULL
+ * in the job. */
 #include "src/jobs/retention/parts_plan.h"
 
 #include <string.h>

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A dry run of retention: lists which versions would be deleted or kept, and why
  * (pantera/jobs/retention_preview.h). It runs the job's own code, so it has a `struct job` with a thread and
- * a loop. It does not appear in the list of jobs. */
+ * a loop. It does not appear in the list of jobs.
+ *
+ *   retention_preview (worker) → thread_main → page_fill → package_add for each package → on_back (worker) */
 #include "pantera/jobs/retention_preview.h"
 
 #include <pthread.h>

@@ -4,7 +4,10 @@
  * which these versions can be restored.
  *
  * Only a worker can change a document, so the job's thread hands it a call and waits:
- *   call_post (job) → call_begin (worker) → the edit (pool) → call_end (worker) → call_return (job) */
+ *   call_post (job) → call_begin (worker) → the edit (pool) → call_end (worker) → call_return (job)
+ *
+ * A *document* is a package's index, and a *release* is an entry in it. listed_versions_delete finds the
+ * documents of the batch, and group_change changes them; releases_unlist is the edit. */
 #include <stdio.h>
 #include <string.h>
 

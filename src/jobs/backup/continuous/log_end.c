@@ -1,6 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds out whether a cluster ran on after the last entry of its shipped log. The end of such a log is not
- * the newest state, and a restore must say so. */
+ * the newest state, and a restore must say so.
+ *
+ * log_end_review first looks at the backup setting in the replayed state. If that shows nothing, it looks
+ * for three signs: ownership markers long after the log's end (markers_review), markers that say that the
+ * cluster shipped no log (shipping_review), and a missing sync flag (sync_flag_review). A running cluster
+ * writes such markers to its storages regularly (pantera/registry/owner.h). */
 #include <string.h>
 
 #include "pantera/base/clock.h"

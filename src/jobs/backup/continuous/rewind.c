@@ -1,6 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Builds the state of the metadata that a restore asks for (rewind.h). To learn what going back in time
- * undoes, it also builds the newest state, and compares the two. */
+/* Builds the state of the metadata that a restore asks for (rewind.h). A *base* is a backup onto which the
+ * shipped log is replayed; its `line` is the number of that run of log entries (log.h). A *plain* backup
+ * has no line, and is restored as it is.
+ *
+ *   1. rewind_choose picks the backup: by its name, by a time, or else the one that leads to the newest
+ *      state.
+ *   2. rewind_build fetches its metadata. For a base, wanted_replay applies the log up to the wanted time.
+ *   3. If that is not the newest state, compare_with_newest builds the newest one too. The comparison
+ *      shows which revocations and blocks the restore would undo, and applies them again unless `reapply`
+ *      is false. */
 #include "src/jobs/backup/continuous/rewind.h"
 
 #include <stdio.h>
@@ -16,7 +24,8 @@
 #define NEWEST INT64_MAX
 enum { UNDONE_NAMED = 1000 };
 
-static bool counts(const struct rewind *r, const char *cluster)
+/* False for the restoring cluster's own backups and log, unless the restore asks for them. */
+static bool cluster_is_eligible(const struct rewind *r, const char *cluster)
 {
     return r->of_this_cluster || !is_this_cluster(r->job, cluster);
 }
@@ -39,7 +48,7 @@ static struct backup_entry *base_until(const struct rewind *r, int64_t until_ms)
     struct backup_entry *found = NULL;
 
     for (struct backup_entry *b = r->catalog.entries; b < r->catalog.entries + r->catalog.count; b++)
-        if (b->line && counts(r, b->cluster) && batch_id_time(b->history.batch_id) <= until_ms &&
+        if (b->line && cluster_is_eligible(r, b->cluster) && batch_id_time(b->history.batch_id) <= until_ms &&
             (!found || base_is_better(b, found)))
             found = b;
     return found;
@@ -49,7 +58,7 @@ static struct backup_entry *base_until(const struct rewind *r, int64_t until_ms)
 static const struct backup_entry *base_after_line(const struct rewind *r, unsigned line)
 {
     for (const struct backup_entry *b = r->catalog.entries; b < r->catalog.entries + r->catalog.count; b++)
-        if (b->line > line && counts(r, b->cluster))
+        if (b->line > line && cluster_is_eligible(r, b->cluster))
             return b;
     return NULL;
 }
@@ -104,7 +113,7 @@ static bool is_usable(const struct rewind *r, const struct backup_entry *b)
 {
     const char *oldest = json_string_at(b->manifest, "oldest_key");
 
-    if (!counts(r, b->cluster))
+    if (!cluster_is_eligible(r, b->cluster))
         return false;
     return !r->keys || backup_key_is_in(b, r->keys) ||
            (oldest && seal_key_find(r->keys, oldest, strlen(oldest)));
@@ -163,6 +172,7 @@ static void other_clusters_warn(const struct rewind *r)
     }
 }
 
+/* Takes the newest base, unless a usable plain backup is newer than the end of that base's log. */
 static enum err choose_newest(struct rewind *r, struct why *why)
 {
     struct backup_entry *base = base_until(r, NEWEST);
@@ -224,7 +234,7 @@ static enum err next_line_check(const struct rewind *r, const struct walk *w, st
     char folder[64];
 
     for (const struct line *l = r->lines.all; l < r->lines.all + r->lines.count; l++)
-        if (l->number > w->base->line && counts(r, l->cluster) && l->begun_ms <= w->until_ms)
+        if (l->number > w->base->line && cluster_is_eligible(r, l->cluster) && l->begun_ms <= w->until_ms)
             return fail(
                 why, ERR_NOT_FOUND,
                 "the log has a gap and resumes in '%s'; to restore past the gap, use a later base backup",
@@ -312,10 +322,12 @@ static enum err wanted_replay(struct rewind *r, const char *path, bool *ret_is_n
 
 /* --- what going back undoes --- */
 
+/* The restored state, as it is compared with a later one. */
 struct comparison {
-    const char *path;
-    json_t *undone;
-    bool applies, has_forked;
+    const char *path; /* of the restored metadata */
+    json_t *undone;   /* a text for each later revocation or block */
+    bool applies;     /* they are applied again, and not only reported */
+    bool has_forked;  /* the later state comes from a restore to an earlier time than this one */
 };
 
 /* Two comparisons can find the same. */

@@ -5,7 +5,14 @@
  *   → store what the outbox has → order a base if one is due → report to the members and the collector
  *
  * Once a minute, also while idle, it checks that the storage still has the line, its base and its pieces.
- * While the storage rejects writes, it deletes what the period no longer needs, so that room can return. */
+ * While the storage rejects writes, it deletes what the period no longer needs, so that room can return.
+ *
+ * log.h defines lines, pieces, bases and the sync flag. The *outbox* has the log entries that wait to be
+ * shipped. Entries that are only *bookkeeping* wait there until a real change or enough bytes have
+ * arrived.
+ *
+ * jobs.c calls shipping_tick, and starts job_ship on a thread if that returns true. The steps of a
+ * round are in round_run. */
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -38,11 +45,12 @@ struct shipper {
     const char *storage;
     struct blob_store *store;
     uint64_t store_generation;
-    bool has_line, is_foreign;
+    bool has_line;   /* `shipped` is a place in `line` from which the outbox can continue */
+    bool is_foreign; /* Another cluster owns the storage or its log. */
     struct line line;
-    struct meta_history shipped;
-    bool has_shipped;     /* This round has stored the changes that were waiting. */
-    enum flag_state flag; /* of the sync flag in the storage */
+    struct meta_history shipped; /* the last entry that the storage has */
+    bool has_shipped;            /* This round has stored the changes that were waiting. */
+    enum flag_state flag;        /* of the sync flag in the storage */
     /* The shipper last looked at the storage at this time, and after this job `verify`. */
     uint64_t reviewed_ms;
     int64_t verify_ended_ms;
@@ -63,6 +71,7 @@ struct shipper {
 
 static atomic_bool stopping;
 
+/* False if the thread must end. `is_on` says whether the continuous backup was on when the thread began. */
 static bool goes_on(const struct shipper *s, bool is_on)
 {
     const struct worker *w = &s->job->worker;
@@ -237,6 +246,7 @@ static enum err line_find(struct shipper *s, struct why *why)
 
 /* --- a round --- */
 
+/* Stores at most one piece. `is_last`: the shipper is ending, so bookkeeping must not wait either. */
 static enum err ship(struct shipper *s, bool is_last, struct why *why)
 {
     struct shipment shipment;
@@ -568,6 +578,7 @@ bool shipping_tick(struct worker *w, bool runs)
         return true;
     outbox_status(w->cluster, &last);
     outbox_report(w->cluster, &now);
+    /* Although the backup is off, an unused cluster runs job_ship once, to warn about a foreign log. */
     bool looks = last.state == SHIPPING_FOREIGN_LOG || (!has_looked && meta_unused(w->reader, &used) == OK);
     has_looked = true;
     return looks;
