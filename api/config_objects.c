@@ -2,7 +2,10 @@
 /* The HTTP features that the routes of all configuration objects (repositories, roles, users, ...) share:
  * ETag and If-Match, dry runs, and the "mark" that records which source of `pantera config` manages an
  * object. A route's schema names the kind of its object. The leader checks the conditions as part of the
- * write (pantera/meta/config_object.h). */
+ * write (pantera/meta/config_object.h).
+ *
+ * A request passes dry_run_read and config_object_enter before its handler, and config_object_changed
+ * after its write. The last two return false if they have sent the response. */
 #include <string.h>
 
 #include "api/advice.h"

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Resolves the packages, advisories and campaigns that a request to /affected names into packages with
- * version ranges. */
+ * version ranges.
+ *
+ * Each name that the caller sends is a *question*. GET has one, and its error fails the request. POST has
+ * a list, whose errors are collected in f->problems. A *campaign* is a label that threat reports and
+ * blocks share; its *members* are their packages, digests and addresses. */
 #include <string.h>
 #include <strings.h>
 
@@ -136,6 +140,7 @@ static enum err question_read(struct affected *f, const char *question, const ch
         return e;
     for (const struct component_subject *s = asked.subjects; s < asked.subjects + asked.count; s++)
         subject_add(f, s->family, s->package, s->versions);
+    /* `why` has the reason. For a single question, affected_find reports it only if nothing is found. */
     if (asked.is_doubtful)
         f->name_err = ERR_BAD_REQUEST;
     return OK;

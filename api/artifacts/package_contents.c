@@ -1,6 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Adds the vulnerabilities and blocks of the components inside an image or a version to package pages and
- * lists. */
+ * lists.
+ *
+ * A list calls package_row_contents_add for each row, on the pool. A page is made on the loop, so it takes
+ * two passes: version_contents_note attaches the files of each version to its JSON, in the temporary field
+ * SOURCES. package_page_contents_add then removes these fields, and starts a search job:
+ *
+ *     page_evaluate (pool) -> on_page_evaluated (loop) -> done */
 #include "api/artifacts/package_contents.h"
 
 #include <string.h>

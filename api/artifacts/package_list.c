@@ -1,6 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* GET /repositories/NAME/packages, on the thread pool. A group merges a page of each member. Within one
- * repository, names, sizes and dates have an index. For any other order, it ranks all packages first. */
+/* GET /repositories/NAME/packages, on the thread pool. A group lists the packages of all its members; any
+ * other repository is its own only member. listing_run fills `rows` in one of three ways:
+ *
+ *   - page_by_name_read, for ascending names without an offset: reads a page of each member, and sorts
+ *     them. It can take several steps of the search job.
+ *   - page_by_index_read, for the sizes or dates of one member: follows an index.
+ *   - page_in_order_read, for everything else: ranks all packages first.
+ *
+ * It then merges the rows of each package into one item. *Twins* are rows in which other members store the
+ * package under another spelling. A ranked package is *settled* once its totals count only the members
+ * that the caller sees it in. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* /api/v1/search/packages: the search of search.c with one result for each package. The index has files, so
- * the best matches are grouped by format and name, on the thread pool. */
+ * the best matches are grouped by format and name, on the thread pool.
+ *
+ * packages_find runs the search, groups its hits (hit_add), sorts the packages (found_sort), and describes
+ * those on the requested page (found_describe). packages_found then replies, on the loop. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -53,6 +56,13 @@ static void count_add(json_t *counts, const char *key)
 }
 
 /* The package with exactly the name in the query comes first, then those whose names begin with it. */
+static unsigned name_closeness(const char *key, const char *wanted)
+{
+    if (strcmp(key, wanted) == 0)
+        return 2;
+    return strncmp(key, wanted, strlen(wanted)) == 0 ? 1 : 0;
+}
+
 static struct found found_new(struct search_job *j, const struct search_repo *repo, const char *key)
 {
     const struct grouping *g = j->arg;
@@ -62,9 +72,7 @@ static struct found found_new(struct search_job *j, const struct search_repo *re
 
     return (struct found){
         .position = g->count,
-        .closeness = strncmp(key, wanted, strlen(wanted)) != 0 ? 0
-                     : key[strlen(wanted)]                     ? 1
-                                                               : 2,
+        .closeness = name_closeness(key, wanted),
         .format = arena_strndup(a, repo->type, type_format_length(repo->type)),
         .version = asked.versions ? version_single(a, format_rules(repo->type), asked.versions) : NULL,
     };
@@ -105,9 +113,9 @@ static int closest_first(const void *left, const void *right)
 {
     const struct found *a = left, *b = right;
 
-    return a->closeness != b->closeness ? (a->closeness < b->closeness ? 1 : -1)
-           : a->position < b->position  ? -1
-                                        : 1;
+    if (a->closeness != b->closeness)
+        return a->closeness < b->closeness ? 1 : -1;
+    return a->position < b->position ? -1 : 1;
 }
 
 static int in_order(const void *left, const void *right, void *order)

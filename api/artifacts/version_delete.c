@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Deletes one version of a hosted package. Its files go one after the other through format_remove, so the
  * format's indexes are right after each step, and a repeated request completes an interrupted one. Many files
- * that no index names, such as the builds of a snapshot, go in batches. */
+ * that no index names, such as the builds of a snapshot, go in batches.
+ *
+ *     packages_version_delete -> remove_unless_part -> on_removed -> format_remove -> on_removed -> ... */
 #include <string.h>
 
 #include "api/artifacts/artifacts.h"
@@ -22,7 +24,7 @@ enum { BATCH_FILES_MIN = 20, BATCH_FILES_MAX = 100 };
 
 struct removal {
     const char *path; /* NULL: the version has no file */
-    bool tree;
+    bool tree;        /* `path` is a folder */
 };
 
 /* Lists files of the request's version, and tells how the repository spells that. */
@@ -77,6 +79,8 @@ static bool batch_remove(struct http_request *req, const struct repo *repo, regi
     return true;
 }
 
+/* Starts the next step, or replies if the last one has failed or no file is left. If there is no `repo`,
+ * the error has been sent. */
 static void on_removed(struct http_request *req, enum err e, const struct why *why)
 {
     const struct repo *repo = e ? NULL : artifacts_part(req, REPO_DELETE);
@@ -129,6 +133,7 @@ static void tag_deletion_explain(struct http_request *req, const struct repo *re
                repo->name, tag.name, hex);
 }
 
+/* `whole` names an image or the like that this version is a part of, or is NULL. */
 static void remove_unless_part(struct http_request *req, enum err e, const char *whole)
 {
     struct why why = { "" };

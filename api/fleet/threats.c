@@ -1,7 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds the images in use that are blocked, malicious, vulnerable or deleted, and compares them with the
  * stored threats (pantera/meta/fleet/threat.h). Each image is evaluated once, however many workloads have it.
- * Threads: a pool thread. */
+ * Threads: a pool thread.
+ *
+ * threats_scan returns the changes for the operation agent.threats:
+ *
+ *   1. on_stored_threat prepares an "end" for each stored threat.
+ *   2. on_image finds the *places* of an image, which are the repositories that it may come from, and
+ *      checks its blocks and contents there. It adds a "hosted" when it first finds the image in a hosted
+ *      repository.
+ *   3. on_workload cancels the "end" of a threat that still applies, or adds a "raise" for a new one. */
 #include <string.h>
 
 #include "api/fleet/fleet.h"

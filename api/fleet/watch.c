@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The leader's periodic work for the fleet. */
+/* The leader's periodic work for the fleet. agents_sweep handles agents whose heartbeats are overdue, and
+ * running_images_check looks for dangerous images in use:
+ *
+ *     running_images_check -> scan_run (pool) -> on_scanned -> changes_store, in steps
+ *
+ * A *stamp* is a sum of counters that changes with the inputs of a scan, so an equal stamp saves the scan.
+ * run->elapsed_ms is 0 in the first run of a new leader. */
 #include "api/fleet/fleet.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Starts and watches the build of a deployment. The Job (build_job.c) and the Secret with its credentials
- * have the name of the deployment's ConfigMap, which owns them. */
+ * have the name of the deployment's ConfigMap, which owns them.
+ *
+ * These functions are parts of the flow (flow.h) in rollout.c. f->item is the deployment's key, and
+ * `build` is that field of its record (deployments.c). A failure that would only repeat itself is
+ * ERR_BAD_REQUEST, which makes the deployment fail. */
 #include <string.h>
 
 #include "api/hosting/build_job.h"

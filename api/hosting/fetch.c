@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A flow's GET requests for manifests and for the challenges of domains. */
+/* A flow's GET requests for manifests and for the challenges of domains.
+ *
+ *     flow_await -> fetch_start -> on_data -> on_done -> flow_resume */
 #include <string.h>
 
 #include "api/hosting/hosting.h"
@@ -66,7 +68,7 @@ static void fetch_start(struct flow_result *result, const void *arg)
         fetch->headers[i] = arena_strdup(a, order->headers[i]);
     }
     fetch->result = result;
-    fetch->wants_json = order->direct; /* only requests to the registry are */
+    fetch->wants_json = order->direct; /* Only requests to the registry are direct. */
     buf_init(&fetch->body, JSON_BYTES_KEPT + 1);
     fetch->http = (struct client_request){ .method = "GET",
                                            .url = arena_strdup(a, order->url),

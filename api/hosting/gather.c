@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One list from many projects, each of which gets a flow of its own. */
+/* Makes one list from all of the caller's projects. gathering_start runs a flow (flow.h) for each project,
+ * on_project_end keeps its reply, and the last gathering_leave joins the replies and resumes the parent
+ * flow. */
 #include "api/hosting/hosting.h"
 
 struct gathering {
     struct flow_result *result;
-    json_t *lists; /* {project: its array}, in the order of the configuration */
-    unsigned running, succeeded;
+    json_t *lists;               /* {project: its array}, in the order of the configuration */
+    unsigned running, succeeded; /* flows; gathering_start counts as running until it has started them all */
 };
 
 static void gathering_leave(struct gathering *g)

@@ -141,6 +141,7 @@ void schedule_follow_blocks(struct flow *f, const json_t *cron_job)
     bool is_suspended = json_is_true(value_at(cron_job, "spec.suspend"));
     bool is_marked = *object_label(cron_job, LABEL_BLOCKED) != '\0';
 
+    /* There is nothing to do if a blocked job is suspended already, or if an allowed one lacks our label. */
     if (is_blocked ? is_suspended : !is_marked)
         return;
     if (!is_blocked) /* The inventory may be too new to have been compared with the blocks. */

@@ -149,6 +149,7 @@ static json_t *reading_merge(const struct reading *r, size_t count, json_t *ret_
         qsort(lines.items, lines.count, sizeof *lines.items, line_compare);
     for (size_t i = lines.count > count ? lines.count - count : 0; i < lines.count; i++)
         json_array_append_new(texts, json_stringn(lines.items[i].text, lines.items[i].length));
+    /* A pod's problem gets a cursor too, so that a stream reports it only once. */
     json_object_foreach (r->problems, source, problem) {
         if (!*source_cursor(r, source))
             json_array_append(texts, problem);

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The tokens with which pods pull and builds push. They belong to the project and not to the member who
- * deploys, so a service keeps running when that member leaves. Each has a row, so that it can be revoked. */
+ * deploys, so a service keeps running when that member leaves. Each has a row, so that it can be revoked.
+ *
+ * Making a token is one call of a flow (flow.h):
+ *
+ *     token_sign -> signing_start -> on_signed -> project.token -> on_row_added -> signing_end */
 #include <string.h>
 
 #include "api/hosting/hosting.h"

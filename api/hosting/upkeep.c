@@ -1,6 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The leader's periodic work for hosting. Each deployment or project gets a flow of its own, so a failure of
- * one does not stop the others. */
+/* The leader's periodic work for hosting. Each deployment or project gets a flow (flow.h) of its own, so a
+ * failure of one does not stop the others. A *round* counts these flows, and the last one ends the run.
+ *
+ * hosted_images_report and pull_secrets_renew run one flow for each project. deployments_advance takes
+ * these steps, and repeats them every second until no step is under way:
+ *
+ *     listing_begin -> active_list -> on_active_listed -> deployment_step for each one -> on_step_end */
 #include <string.h>
 
 #include "api/hosting/hosting.h"
@@ -78,7 +83,7 @@ struct advancing {
     uv_timer_t timer;
     unsigned steps; /* that are under way */
     bool is_listing;
-    json_t *skipped; /* {name of a ConfigMap: whether its step is still under way} */
+    json_t *skipped; /* {ConfigMap: its step is still under way}; these get no new step yet */
 };
 
 static void on_timer_closed(uv_handle_t *timer)

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Handles input that an earlier release accepted and ignored. Existing programs may still send it, so it gets
- * only a warning. It is refused if ignoring it would delete or grant more than the sender has asked for. */
+ * only a warning. It is refused if ignoring it would delete or grant more than the sender has asked for.
+ *
+ * The schema check calls input_may_ignore for each such key. Unless the request only reads, an unknown key
+ * matters if it looks like a misspelled or misplaced known key, or like a *restraint*: a request for a dry
+ * run, or a limit on what the route deletes or grants. The lists below have the words that suggest one. */
 #include <ctype.h>
 #include <string.h>
 

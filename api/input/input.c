@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the query and the body of a request, and checks them against the route's schemas. */
+/* Reads the query and the body of a request, and checks them against the route's schemas.
+ *
+ *     input_dispatch -> call_begin (permissions, admit.c) -> read the body -> handler_call -> the handler
+ *
+ * A route's *description* is its entry in api/schemas. README.md explains the keys. */
 #include "api/input/input.h"
 
 #include <string.h>

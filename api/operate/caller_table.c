@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Every request passes here, so each set of the table has a lock of its own. A new caller replaces the one in
- * its set that has been idle the longest, so busy callers stay. */
+/* Counts the requests of each account or address on this node, and enforces their rate limits (callers.c).
+ *
+ * The table has SETS sets of WAYS entries, and the hash of a caller's name selects the set. Every request
+ * passes here, so each set has a lock of its own. A new caller replaces the one in its set that has been
+ * idle the longest, so busy callers stay. */
 #include "api/operate/caller_table.h"
 
 #include <pthread.h>

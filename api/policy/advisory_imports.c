@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Imports OSV records: all of them, or only those of malware. */
+/* Imports OSV records: all of them, or only those of malware.
+ *
+ *     import_begin -> import_read (pool) -> import_done -> advisory.import, or block.feed for malware
+ *
+ * osv_read takes a *batch*, which has an id and a JSON text for each record, each followed by a NUL. */
 #include <string.h>
 
 #include "api/internal.h"

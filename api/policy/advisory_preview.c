@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Previews a proxy's rule against vulnerable versions: applies the rule to past downloads, to show which ones
- * it would refuse. Runs on the thread pool. */
+ * it would refuse. Runs on the thread pool.
+ *
+ * For each package that the proxy has served, items_find asks which advisories the rule would enforce, and
+ * version_evaluate makes an item for each downloaded version that they match. on_download then adds the
+ * downloads of the period to these items. Items without any are left out. */
 #include <string.h>
 
 #include "api/internal.h"

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* GET /api/v1/cooldown/fixes. A mark only nominates a version: today's advisories and policy decide whether
- * it is listed. */
+/* GET /api/v1/cooldown/fixes: lists the versions that fix a vulnerability, but are still in cooldown. The
+ * leader finds and marks them (waiting_fixes_find.c). A mark can be outdated, so the current advisories
+ * and policy decide whether the version is listed. */
 #include "api/policy/waiting_fixes.h"
 
 #include "api/artifacts/artifacts.h"

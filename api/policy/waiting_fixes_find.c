@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The leader's search for security fixes that are in cooldown. A run lists the needed fixes on the thread
  * pool, and then takes them one by one: it requests the package's index as a client would, and marks the fix
- * if the index has left it out. */
+ * if the index has left it out.
+ *
+ *     waiting_fixes_find -> candidates_list (pool) -> on_listed -> candidate_next
+ *     candidate_next -> index_request -> on_index -> index_read -> fix_mark_if_waiting -> candidate_next
+ *
+ * A *candidate* is a needed fix that is neither allowed nor marked yet. If a download of it has been
+ * denied, it needs no index. A *mark* is what waiting_fixes.c lists. */
 #include <string.h>
 
 #include "api/internal.h"
@@ -42,7 +48,7 @@ struct fix_search {
     struct marked_fix *marked;
     unsigned marked_count;
     struct candidate *candidates;
-    unsigned count, next;
+    unsigned count, next; /* The current candidate is the one before `next`. */
 
     struct http_listener_options listener;
     struct http_request *req; /* for the current candidate's index, or NULL */

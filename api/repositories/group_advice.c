@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tells what a change of a group's members means for the versions that the group has served. */
+/* Warns when a change of a group's members affects the versions that the group has served. A group records
+ * which proxy has served a version, its *owner*, and keeps serving it from there. */
 #include <string.h>
 
 #include "api/advice.h"
@@ -39,7 +40,7 @@ void advise_group_members(struct http_request *req, const char *name, const json
 
     bool has_records = file_owners_exist(reader, row.id);
     bool loses_proxy = false, demotes_proxy = false;
-    int kept = 0;
+    int kept = 0; /* proxies so far that stay members; one with a higher rank than that has moved back */
 
     for (unsigned i = 0; i < before.member_count; i++) {
         const struct group_member *member = &before.members[i];

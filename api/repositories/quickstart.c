@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* /api/v1/quickstart: one address for a format. It tests the upstream, and then creates a hosted repository,
- * a proxy and their group in one operation. `pantera repo quickstart` and the console use it. */
+ * a proxy and their group in one operation. `pantera repo quickstart` and the console use it.
+ *
+ *     quickstart_post -> remotes_test, if there are remotes -> on_tested -> create -> on_created */
 #include <string.h>
 
 #include "api/internal.h"

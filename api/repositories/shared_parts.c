@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads deleted manifests to find the layers that a purge must spare (shared_parts.h). */
+/* Reads deleted manifests to find the layers that a purge must spare (shared_parts.h).
+ *
+ *     shared_parts_find -> manifest_next -> manifest_look (pool) -> on_looked -> manifest_next -> ...
+ *
+ * A *need* says that a manifest of another deletion refers to a layer of this one. One search reads at
+ * most STEP_MANIFESTS manifests. If more may be left, its result has the id of the last one read. */
 #include "api/repositories/shared_parts.h"
 
 #include "pantera/base/json.h"

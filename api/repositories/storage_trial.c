@@ -1,8 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A failed test alone is no reason to reject a configuration: people create buckets and policies afterwards,
- * and restore from buckets that they may only read. So the stored configuration is tested too, and the new
- * one must do everything that the stored one does. During an outage of the bucket both fail, and a storage
- * with files then keeps its key. */
+/* Tests a storage's new configuration before it is saved, and sets `is_unsafe` if it must be rejected:
+ *
+ *     storage_trial_start -> on_tested -> on_stored_tested, if the new one has had warnings -> done
+ *
+ * A failed test alone is no reason to reject a configuration: people create buckets and policies
+ * afterwards, and restore from buckets that they may only read. So the stored configuration is tested too,
+ * and the new one must do everything that the stored one does. Two changes have stricter rules:
+ *
+ *   - must_work: a storage with files gets a new key. A request must work, so during an outage of the
+ *     bucket the storage keeps its old key.
+ *   - must_pass: a storage with objects gets a new address. The test must have no warnings.
+ *
+ * A test's `passed` has a bit for each kind of request that worked; `count` is the number of warnings. */
 #include "api/repositories/storage_trial.h"
 
 #include <stdio.h>

@@ -1,6 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Explains which versions of a package the policy holds back. Verdicts come from
- * stored_version_verdict, as those of package pages do. */
+/* Explains which versions of a package the policy holds back. Verdicts come from stored_version_verdict,
+ * as those of package pages do.
+ *
+ * The package's index has been requested before, and req->explanation->held lists the versions that it has
+ * left out. explain_policy makes an *inquiry* for each member of the repository. That collects the held
+ * versions from the index and from the cooldown's rows, and then adds steps to the explanation:
+ * version_explain for one version, or package_explain for all. explain_summary.c turns the outcome into a
+ * sentence. */
 #include "api/repository_port/explain_policy.h"
 
 #include <string.h>

@@ -4,7 +4,11 @@
  *
  *   collect what is due again, and new events → send them in order, up to a failure → webhook.report
  *
- * Only the report moves the position. If the leader ends before it, the next one sends the round again. */
+ * Only the report moves the position. If the leader ends before it, the next one sends the round again.
+ *
+ * The functions are webhooks_deliver → round_begin → send_next → on_posted → ... → report → on_reported. A
+ * webhook's *position* is the number of the last row of the audit log that it has dealt with. A *letter*
+ * is an event that the round will send, and `office` has the state that all couriers share. */
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -35,7 +39,7 @@ struct courier {
     struct courier *next;
     int64_t id;      /* of its webhook */
     int64_t scanned; /* the rows between the webhook's position and this one have nothing for it */
-    bool busy;       /* in a round, to which the rest belongs */
+    bool busy;       /* A round is under way. The fields below belong to it, except report_err. */
     struct arena arena;
     const struct webhook *hook;
     struct letter letters[ROUND_EVENTS];

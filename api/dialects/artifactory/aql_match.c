@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides whether an item meets the criteria of a query, and which paths can do so at all. */
+/* Decides whether an item meets the criteria of a query, and which paths can do so at all.
+ *
+ * The *start* of a condition is a prefix that all matching paths have, so a search reads only that range.
+ * It is "" if any path can match, and NULL if nothing in the repository can. */
 #include <string.h>
 
 #include "api/dialects/artifactory/aql.h"
@@ -27,9 +30,12 @@ const char *aql_text(const struct aql_item *i, enum aql_field field)
     case AQL_MODIFIED_BY: return item->is_folder ? NULL : item->row->owner;
     default: break;
     }
-    enum digest_kind kind = field == AQL_SHA256                                    ? DIGEST_SHA256
-                            : field == AQL_ACTUAL_MD5 || field == AQL_ORIGINAL_MD5 ? DIGEST_MD5
-                                                                                   : DIGEST_SHA1;
+    enum digest_kind kind = DIGEST_SHA1;
+
+    if (field == AQL_SHA256)
+        kind = DIGEST_SHA256;
+    else if (field == AQL_ACTUAL_MD5 || field == AQL_ORIGINAL_MD5)
+        kind = DIGEST_MD5;
     return item->is_folder ? NULL : digest_text(item->scratch, &item->row->digests, kind);
 }
 

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Parses AQL by recursive descent. After the first error the functions read nothing more. */
+/* Parses a query in the Artifactory Query Language (aql.h) by recursive descent. For example:
+ *
+ *     items.find({"repo": "libs", "name": {"$match": "*.jar"}}).sort({"$desc": ["created"]}).limit(10)
+ *
+ * After the first error the functions read nothing more, so their callers need not check each step. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,7 +4,9 @@
  * The bytes get there in one of three ways:
  *   by the format's protocol   its answer is held back (http_rehearse) until the properties are set
  *   as an import               if that protocol has no PUT of a file (foreign_format.plain_uploads)
- *   by their digest            X-Checksum-Deploy, if the caller may read a file with these bytes */
+ *   by their digest            X-Checksum-Deploy, if the caller may read a file with these bytes
+ *
+ * Each way ends in properties_set -> on_properties -> answer. A PUT of a folder only makes that folder. */
 #include <string.h>
 #include <strings.h>
 

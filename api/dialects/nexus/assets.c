@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Describes a stored file as an asset of Nexus, and its version as a component. */
+/* Describes a stored file as an asset of Nexus, and its version as a component.
+ *
+ * Nothing stores the ids that Nexus's clients need, so an id says how to find its file again. It is
+ * "REPOSITORY:DIGEST:START" in base64url. START is a prefix of the path, which limits the search, and
+ * DIGEST is a short hash of the path or of the component's names, which picks the match. */
 #include <string.h>
 
 #include "api/dialects/nexus/nexus.h"

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Describes and deletes the asset or component that an id names. */
+/* Describes and deletes the asset (a file) or the component (a version) that an id names. assets.c has the
+ * form of ids. A lookup walks through the files that the id can mean:
+ *
+ *     lookup_begin -> lookup_run and on_candidate (pool) -> lookup_done -> `then`, or `missing` */
 #include <string.h>
 
 #include "api/artifacts/artifacts.h"
@@ -20,6 +23,7 @@ struct lookup {
     void (*then)(struct catalog *c);
 };
 
+/* Returns false to end the walk: at the asset, or at the first file after those of the component. */
 static bool on_candidate(const struct catalog_item *item, void *arg)
 {
     struct lookup *l = arg;

@@ -2,7 +2,12 @@
 /* Lists and searches of assets and components. A list is a search that only names a repository.
  *
  * Without `sort`, a page ends the walk, and its token is the place of its last file. With `sort`, each page
- * reads all matches, and its token is the number of the results before the next page. */
+ * reads all matches, and its token is the number of the results before the next page.
+ *
+ *     search_begin -> search_run_all (pool: collect, sort, write the page) -> send or redirect
+ *
+ * An *asset* is a file, a *component* is a version, and a *shelf* is a repository that the caller may read
+ * (catalog.h). The callbacks of the walk return false once there are enough hits. */
 #include <stdlib.h>
 #include <string.h>
 
