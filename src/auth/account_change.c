@@ -4,7 +4,11 @@
  * of the API, the dialects and the formats.
  *
  *   one's own account   needs the proof that the table names, so that a token can't outlive its revocation
- *   another account     needs a permission, and every right that the account has or gets */
+ *   another account     needs a permission, and every right that the account has or gets
+ *
+ * A *proof* is how the caller has signed in, and enum proof goes from weak to strong. A role or an account
+ * is *covered* if the caller has all of its permissions. Each operation has a row in `rules`, whose
+ * *judge* applies the row and any conditions of that operation. */
 #include <string.h>
 
 #include "pantera/auth/account.h"

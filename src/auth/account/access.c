@@ -20,7 +20,10 @@ json_t *role_actions(const struct role *role, const char *repo)
     const struct principal holder = { .name = "", .grants = grants };
     json_t *actions = json_array();
 
-    (strcmp(role->name, ROLE_ANONYMOUS) != 0 ? grants_add : grants_add_reading)(grants, role->permissions);
+    if (strcmp(role->name, ROLE_ANONYMOUS) == 0)
+        grants_add_reading(grants, role->permissions);
+    else
+        grants_add(grants, role->permissions);
     grants_seal(grants);
     for (size_t i = 0; i < sizeof words / sizeof *words; i++)
         if (may_part(&holder, repo, words[i].action))

@@ -2,7 +2,11 @@
 /* Talks to directory servers through libldap. Everything here blocks, each step for at most timeout-seconds.
  *
  * We open the socket ourselves and leave it non-blocking. On a blocking socket, libldap waits without a limit
- * for the TLS handshake and for the rest of a message that has begun. */
+ * for the TLS handshake and for the rest of a message that has begun.
+ *
+ * directory_visit tries one server after the other, until one is available:
+ *
+ *     tcp_open -> tls_start -> bind as the service account -> the caller's `talk` -> unbind */
 #include <errno.h>
 #include <ldap.h>
 #include <netdb.h>
@@ -173,10 +177,12 @@ static enum err tls_start(struct connection *c, struct why *why)
     if (code == LDAP_SUCCESS)
         return OK;
     /* GnuTLS gives libldap no usable text for a certificate that it does not trust. */
-    const char *doing = code > 0 ? "the server rejected StartTLS"
-                        : code == LDAP_TIMEOUT
-                            ? "the TLS handshake did not complete"
-                            : "TLS failed; check ca-file, and that the certificate matches the host in url";
+    const char *doing = "TLS failed; check ca-file, and that the certificate matches the host in url";
+
+    if (code > 0)
+        doing = "the server rejected StartTLS";
+    else if (code == LDAP_TIMEOUT)
+        doing = "the TLS handshake did not complete";
     (void)err_from_ldap(c, code, doing, why);
     return ERR_UNAVAILABLE; /* the next server may do better; plain text is never tried */
 }

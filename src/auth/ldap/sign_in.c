@@ -36,6 +36,8 @@ static bool user_meant(struct auth *a, struct arena *arena, const char *name, st
     return !user_get(a->o.reader, arena, name, ret, NULL) || !user_get(a->o.reader, arena, folded, ret, NULL);
 }
 
+/* A hash of the settings, so that new settings outdate the cached verdicts (../passwords/remote.h). 0: the
+ * directory does not check this name's password. */
 static uint64_t stamp_of(struct auth *a, const char *name)
 {
     struct arena arena;

@@ -4,7 +4,11 @@
  *     loop: list the links → thread: look them up, a batch at a time → loop: update or disable one by one
  *
  * Nobody is disabled until all have been looked up, and only if the answers are plausible. A new leader
- * simply begins a new pass. */
+ * simply begins a new pass.
+ *
+ * The functions are directory_compare → pass_begin → batch_next (repeated) → apply_begin → apply_next
+ * (repeated) → pass_end. A *link* ties a user to a directory entry, and the *stamp* is a hash of the
+ * settings. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -41,11 +45,12 @@ struct pass {
     struct auth *auth;
     struct directory directory;
     uint64_t stamp, began_ms;
-    struct provider_link *links; /* of enabled users */
-    struct lookup *lookups;      /* one for each link */
-    json_t *group_texts;         /* maps each DN to a string with it */
-    unsigned count, looked, applied, unanswered;
-    bool spare_missing, waits;
+    struct provider_link *links;                 /* of enabled users */
+    struct lookup *lookups;                      /* one for each link */
+    json_t *group_texts;                         /* maps each DN to a string with it */
+    unsigned count, looked, applied, unanswered; /* links: in total, looked up, applied, given up */
+    bool spare_missing; /* So many users are missing that none of them is disabled. */
+    bool waits;         /* account_follow calls on_followed later, which must then continue the pass */
     bool is_stuck;      /* a server that works has not answered the search for the next person */
     struct why problem; /* the first one; "": there was none */
     enum err err;

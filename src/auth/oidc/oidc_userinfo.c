@@ -44,6 +44,7 @@ static void on_userinfo(struct flow *f, json_t *body)
     if (status != 200 || !json_is_object(body)) {
         fail(&why, ERR_UPSTREAM, "userinfo at %.120s: status %d%s", f->call.url, status,
              status == 200 ? ", but not a JSON object" : "");
+        /* flow_userinfo sets on_no_answer if the sign-in can do without the endpoint. */
         if (f->on_no_answer || refuses_for_good(status))
             finish_without(f, &why);
         else

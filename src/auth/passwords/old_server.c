@@ -3,7 +3,10 @@
  *
  *     PROBE: the old server must refuse an invented user → ASK: it accepts the password → HASH → STORE
  *
- * Without the probe, a server that treats wrong credentials as anonymous would accept every password. */
+ * Without the probe, a server that treats wrong credentials as anonymous would accept every password.
+ *
+ * The callbacks of these steps are on_probed, on_asked, on_hashed and on_stored. This file is a source of
+ * passwords (remote.h): stamp_of returns 0 for a name that it does not check, and `ask` starts an attempt. */
 #include "pantera/auth/old_server.h"
 
 #include <stdio.h>

@@ -3,7 +3,11 @@
  *
  * Package clients send the password with every request, on many connections. A directory locks an account
  * after a few wrong binds, so one build with an old password must cost it one bind. Verdicts are kept under
- * an HMAC with a random key; the password itself is not kept. */
+ * an HMAC with a random key; the password itself is not kept.
+ *
+ * A *source* is such a server (remote.h), and a *question* is a name with a password.
+ * remote_password_start delivers a remembered verdict, or joins a question that is running, or asks the
+ * source. The source then calls remote_answer, which posts the verdict to the loop of each waiting check. */
 #include "src/auth/passwords/remote.h"
 
 #include <pthread.h>

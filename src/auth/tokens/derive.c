@@ -20,7 +20,9 @@ enum proof principal_proof(const struct principal *p)
 {
     if (!may(p, PERM_ANYONE) || p->only)
         return PROOF_LIMITED;
-    return p->via == TOKEN_API ? PROOF_API_TOKEN : p->via == TOKEN_NONE ? PROOF_PASSWORD : PROOF_SESSION;
+    if (p->via == TOKEN_API)
+        return PROOF_API_TOKEN;
+    return p->via == TOKEN_NONE ? PROOF_PASSWORD : PROOF_SESSION;
 }
 
 static void order_begin(struct token_order *o)

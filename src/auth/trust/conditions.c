@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Compares the claims of a job's token with the conditions of a rule. A pattern covers the whole claim, '*'
- * stands for any text, and a missing claim fails. */
+ * stands for any text, and a missing claim fails.
+ *
+ * When a rule is saved, conditions_check rejects patterns that can never match, and conditions_owner says
+ * whether the rule is limited to one owner or project. */
 #include <ctype.h>
 #include <string.h>
 

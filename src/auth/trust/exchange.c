@@ -4,7 +4,10 @@
  *   rules of its issuer → (keys) → signature, time, audience, conditions → trust.exchange → token
  *
  * A job's token that is sent as a password goes the same way, and each worker caches the result. It gets a
- * row like every other token, so it ends with its rule, and the audit log knows what it has published. */
+ * row like every other token, so it ends with its rule, and the audit log knows what it has published.
+ *
+ * Both entry points call judge → rule_choose → verify → grant. trust_exchange then signs a new token, and
+ * calls `done`. trust_guard handles a token that was sent as a password, and ends in guard_end. */
 #include <limits.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -280,6 +283,7 @@ static enum err verify(struct http_request *req, struct exchange *x, struct why 
     enum err e = keys ? verify_with(keys, x, why)
                       : fail(why, ERR_UPSTREAM, "cannot fetch the keys of %.80s: %.140s", issuer,
                              issuer_problem(a, issuer));
+    /* A request fetches the keys at most once, and only if they are old or lack the token's key. */
     if (x->has_fetched || !may_fetch || (!old && e != ERR_NOT_FOUND))
         return e;
     x->has_fetched = true;

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Package clients cannot name a trust rule, so the repository and action of a request choose among the rules
  * that accept the job. The guard runs before a request is routed, and so reads both from the address. That
- * grants nothing: the handler still checks the rights of the chosen rule. */
+ * grants nothing: the handler still checks the rights of the chosen rule.
+ *
+ * A *need* is that repository and action. need_rank says how well a rule serves it, and the highest rank
+ * wins. */
 #include <string.h>
 
 #include "pantera/auth/configuration.h"
