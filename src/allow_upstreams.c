@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The allow-list consists of meta.http_client.allow_upstreams and the registries that were detected at the
- * start. Both come from the node's own machine, so no request can change them. An explicitly empty list
- * allows nothing. */
+/* Decides which private addresses this node may use as upstreams. The allow-list consists of
+ * meta.http_client.allow_upstreams and the registries that this machine's package clients use, which
+ * allow_upstreams_detect finds at the start. Both come from the node's own machine, so no request can
+ * change them. An explicitly empty list allows nothing. SIGHUP reloads the configured part. */
 #include "src/allow_upstreams.h"
 
 #include <stdio.h>

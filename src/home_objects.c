@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A moved data folder can lack objects. Releases before 0.8.0 kept writing to the old folder after a move,
- * and a copy can be incomplete. The node fetches them before it stops using the old folder. */
+ * and a copy can be incomplete. The node fetches them before it stops using the old folder.
+ *
+ * home_move.c calls this at the start. home_objects_complete walks through the storage's rows twice:
+ * object_count finds out what is missing and how much room it needs, and object_fetch copies it. */
 #include "src/home_objects.h"
 
 #include <errno.h>

@@ -2,7 +2,12 @@
 /* Keeps the cluster's members equal to the pods of its StatefulSet. Every node repeats a round: it asks
  * Kubernetes for the number of pods, and compares that with the members. The leader then makes
  * one change. Kubernetes ends surplus pods at once, so nodes delay their stop until those members are removed
- * (docs/adr/0029-members-follow-the-statefulset.md). */
+ * (docs/adr/0029-members-follow-the-statefulset.md).
+ *
+ *     round_begin -> on_answered -> cluster.status -> on_status -> change_begin -> on_changed
+ *
+ * A member is *surplus* if its id is above the number of pods, and *missing* if a pod has no member. A
+ * surplus leader first hands the leadership to a *successor*. */
 #include "src/scaler.h"
 
 #include <stdlib.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/archive/zip_name.c: reads the name of a zip's member as it is stored.
+/* Reads the name of a zip's member as it is stored. The member's header ends at or just before the offset
+ * `end`, so zip_name_read searches backwards for a header whose sizes fit that distance.
  *
  * libarchive converts a name that is marked as UTF-8 to the process's locale, and drops it if that fails. A
  * UTF-8 locale is no remedy: the container image has none, and libarchive would then normalize the name,

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The in-memory caches of pantera/base/cache.h. Each cache evicts only its own entries, so caches of
- * different threads share nothing but a few counters. */
+ * different threads share nothing but a few counters.
+ *
+ * A cache is a hash table with linear probing, and a list of its entries from the oldest to the newest.
+ * All caches have one budget of bytes. Each kind may grow to `most` percent of it, but only to its `share`
+ * while the budget is exceeded. */
 #include "pantera/base/cache.h"
 
 #include <pthread.h>

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A list of the present failures (pantera/base/dependency.h). A dependency that works has no entry. */
+/* Records which *dependencies* of this node are failing: its storages and upstreams
+ * (pantera/base/dependency.h). A dependency has an entry for each *activity* that fails, and none while it
+ * works. The entry with the lowest activity describes its state. An entry ends when its activity works
+ * again, when it expires, or when the dependency's configuration changes. */
 #include "pantera/base/dependency.h"
 
 #include <pthread.h>

@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Walks a JSON object with the table of its keys: pantera/base/field.h. */
+/* Handles a JSON object whose keys are described by a table (pantera/base/field.h):
+ *
+ *   - fields_understand turns what people type, such as "10GB" or "true", into the values that are stored.
+ *   - fields_check rejects unknown keys, wrong values and missing required keys.
+ *   - fields_needs notes the cluster version that the keys require.
+ *   - fields_fill copies the values, or each row's `standard` default, into a struct. A row's `place` is
+ *     the offset of its member plus one, or 0 if it has no member. */
 #include "pantera/base/field.h"
 
 #include <stdio.h>

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks JSON input against a schema: pantera/base/schema.h. */
+/* Checks JSON input against a schema (pantera/base/schema.h). value_check checks a value's type and
+ * bounds, and descends into its items and members.
+ *
+ * The check also changes the input. It turns texts into the booleans and enum words that they stand for,
+ * and removes read-only members. If a member is unknown, or wrong and marked "x-lenient", c->may_ignore
+ * decides whether it is removed or fails the check. */
 #include "pantera/base/schema.h"
 
 #include <limits.h>

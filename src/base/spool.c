@@ -77,6 +77,8 @@ enum err spool_read(const struct spool *s, char *ret)
     return OK;
 }
 
+/* Empties the buffer into the file. If the first write fails, the spool is turned off and the text stays
+ * in memory. A later failure is an error, because the text's beginning has left the buffer. */
 static void move(struct spool *s, struct buf *b)
 {
     if (s->fd < 0 || buf_err(b))

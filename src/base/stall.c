@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A timer on each loop notes how late it runs. The metric has the current and the previous minute, so that
- * every scraper sees a stall, and a scrape changes nothing. */
+/* Measures for how long each event loop is blocked, by a timer that notes how late it runs. The metric is
+ * the longest stall of the current and the previous minute, so that every scraper sees a stall, and a
+ * scrape changes nothing. */
 #include "pantera/base/stall.h"
 
 #include <pthread.h>

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs a request of libs3 on a thread, and then plays its response to the caller on the loop. */
+/* Runs a request of libs3 on a thread, and then plays its response to the caller on the loop.
+ *
+ * The whole response is kept in memory first. The caller may pause its delivery until libs3_resume.
+ *
+ *     libs3_submit -> call_run (on the thread) -> on_call_ran -> body_deliver -> call_end */
 #include <stdlib.h>
 
 #include "libs3_call.h"

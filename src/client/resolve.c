@@ -3,7 +3,9 @@
  * that thread when the request ends. Here all requests for a name share one lookup, and can leave it.
  *
  * libcurl first tries its open connections and its cache. If it then wants to resolve, on_resolver_start ends
- * the attempt. The request waits for the lookup, and starts again with the addresses in libcurl's cache. */
+ * the attempt. The request waits for the lookup, and starts again with the addresses in libcurl's cache.
+ *
+ *     NAME_UNASKED -> NAME_WANTED (on_resolver_start) -> NAME_WAITING (resolve_start) -> NAME_DONE */
 #include <netdb.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -113,6 +115,7 @@ static bool name_find(struct client_private *p)
            !address_parse(host, &address) && !guard_is_localhost(host);
 }
 
+/* libcurl calls this before it resolves a name. A result other than 0 ends its attempt. */
 static int on_resolver_start(void *resolver, void *reserved, void *arg)
 {
     struct client_private *p = arg;

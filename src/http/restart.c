@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Takes an exchange back to an earlier point, so that its request can be handled once more. */
+/* Takes an exchange back to an earlier point, so that its request can be handled once more.
+ *
+ * http_checkpoint saves the state, and http_restart asks to go back to it. conn.c then calls
+ * exchange_restart, which restores the state and calls the handler's on_restart. */
 #include "pantera/http/restart.h"
 
 #include "conn.h"

@@ -73,6 +73,7 @@ enum { ACCESS, COMPLEXITY, IMPACT, SUBSEQUENT, THREAT, GROUPS };
 /* The classes of IMPACT, by their levels of EQ3 and EQ6. */
 enum { IMPACT_00, IMPACT_01, IMPACT_10, IMPACT_11, IMPACT_21 };
 
+/* CVSS 4.0 puts each group of metrics into a class. These classes select a score from macro_scores. */
 struct macro_vector {
     int classes[GROUPS];
     int steps[GROUPS]; /* the sum of the levels of the group's metrics */

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Parses the lines of explanation.held. */
+/* Parses explanation.held, which has a line for each version that an index has left out:
+ *
+ *     REPO_ID RELEASED_MS [PACKAGE] VERSION */
 #include "pantera/reply/held.h"
 
 #include <stdlib.h>

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Serializes and validates the values in a parcel, which is a message between the server and a sandboxed
  * helper. Both sides are the same build on the same machine, so numbers are sent as they are in memory. The
- * server reads what a hostile helper may have written: every size is checked before it is used. */
+ * server reads what a hostile helper may have written: every size is checked before it is used.
+ *
+ * One function handles a value on both sides: it receives the value if p->arrives, and sends it otherwise. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>

@@ -2,7 +2,11 @@
 /* Signs in to ECR and CodeArtifact: trades the node's AWS credentials for a registry's token, and renews it.
  *
  * A token opens all that the node's role may read. So only the operator's list decides which servers get one,
- * and only the node's environment decides where AWS is. A remote chooses neither. */
+ * and only the node's environment decides where AWS is. A remote chooses neither.
+ *
+ * A login holds one registry's token on one worker. Requests that need the token share one attempt:
+ *
+ *     aws_begin -> attempt_start -> on_credentials -> token_request -> on_token_answer -> attempt_end */
 #include <stdlib.h>
 #include <string.h>
 
