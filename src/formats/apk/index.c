@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads, writes and serves APKINDEX.tar.gz, which is one tar in two gzip streams. The first has the signature
- * (signature.c). The second has the entries in the file APKINDEX, and perhaps a DESCRIPTION. */
+ * (signature.c). The second has the entries in the file APKINDEX, and perhaps a DESCRIPTION.
+ *
+ * The first section unpacks an upstream's index as a stream, and the second packs and signs ours. Between the
+ * two, src/packages/suite merges the members' entries, with the functions in `apk_joint`. apk_index_get
+ * answers the request. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,11 +18,12 @@
 
 /* --- an upstream's index --- */
 
+/* A filter that unpacks the file and gives only the content of APKINDEX. */
 struct unpacker {
     struct input_filter filter;
     struct input tar;
     struct why *why;
-    size_t left; /* bytes of the entries */
+    size_t left; /* bytes of APKINDEX that have not been given yet */
 };
 
 static enum err unpacker_fail(struct unpacker *u, const char *reason)
@@ -118,6 +123,8 @@ static const char *hosted_root(struct arena *a, const char *path, const char *pa
     return apk_root_path(a, apk_folder_of(a, place_of(a, path)));
 }
 
+/* Names the files that have a member's entries. A proxy has them all in upstream's index. For a hosted
+ * member, `root` is the list of architectures (hosted.c). */
 static enum err parts_list(const struct document_source *root, const char *path, const char *wanted,
                            struct arena *a, struct suite_parts *ret, struct why *why)
 {
@@ -172,6 +179,8 @@ static const struct repo *hosted_owner(struct http_request *req, const struct re
     return *member;
 }
 
+/* If the repository does not sign, a hosted member that has the folder answers with its own index and key.
+ * Without such a member, upstream's file is passed on unchanged. */
 void apk_index_get(struct http_request *req, const struct repo *repo, const struct apk_path *p)
 {
     static const struct document_kind passed = {
@@ -182,8 +191,7 @@ void apk_index_get(struct http_request *req, const struct repo *repo, const stru
 
     if (!signer)
         registry_document(req, repo, &d, reply_fail);
-    else if (strcmp(p->file, APK_INDEX) ==
-             0) /* Clients can be set up with the top before the first upload. */
+    else if (strcmp(p->file, APK_INDEX) == 0) /* The top folder has an index even before the first upload. */
         suite_single_get(req, signer, &apk_joint, d.path, "", !*p->folder);
     else
         reply_fail_text(req, ERR_NOT_FOUND,

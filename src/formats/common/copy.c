@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Validates a request to copy or move, and lets the format add the files that belong to the version
- * (pantera/format/copy.h). */
+/* Begins a copy or move between hosted repositories (pantera/format/copy.h). format_copy checks the
+ * permissions and the request, and hands it to package_copy. That lists the files in a plan, and calls
+ * plan_complete, where the format adds what else belongs to the version. */
 #include "pantera/format/copy.h"
 
 #include <string.h>
@@ -55,7 +56,7 @@ static enum err order_check(const struct copy_order *o, const struct format *for
     return OK;
 }
 
-static enum err complete(struct copy_plan *plan, struct why *why)
+static enum err plan_complete(struct copy_plan *plan, struct why *why)
 {
     const struct format *format = format_find(plan->from->format);
     const struct package_model *model = format->rules.model;
@@ -101,5 +102,5 @@ void format_copy(struct http_request *req, const struct copy_order *order, copy_
     /* A move deletes the image in its source, where workloads may still pull it. */
     if (order->move && order->package)
         registry_warn_if_version_needed(req, from, order->package, order->version);
-    package_copy(req, order, complete, done);
+    package_copy(req, order, plan_complete, done);
 }

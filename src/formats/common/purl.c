@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Translates package URLs (ECMA-427), and the names that people write, into our names of packages. */
+/* Translates package URLs (ECMA-427), and the names that people write, into our names of packages.
+ *
+ * The first part reads and writes package URLs. The second reads a *subject*, the JSON object {format,
+ * package, versions?}, from a package URL or from a text such as "npm:left-pad". */
 #include "src/formats/common/purl.h"
 
 #include <string.h>
@@ -200,7 +203,9 @@ static const char *format_named(struct arena *a, const char *name)
 {
     name = text_lower(a, name);
     const char *format = format_of_ecosystem(name, name);
-    return format ? format : format_find(name) ? name : NULL;
+    if (format)
+        return format;
+    return format_find(name) ? name : NULL;
 }
 
 static enum err purl_written(struct arena *a, const char *format, const char *purl, json_t **ret,

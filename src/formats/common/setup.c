@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Chooses the steps of setup.toml that apply to a repository and fills them in. */
+/* Builds the configuration snippets of a repository. The comment in setup.toml explains the keys of a step.
+ *
+ *   format_setup → client_fill, for each client of the format → step_fill, for each of its steps
+ *
+ * A placeholder can lack its value for this repository (values.h). Its line is then left out, and so is a
+ * step that has no line left. */
 #include <string.h>
 
 #include "pantera/base/json.h"
@@ -16,7 +21,8 @@ extern const char setup_table[]; /* setup.toml */
 
 struct setup {
     struct arena *arena;
-    const json_t *shared, *values;
+    const json_t *shared; /* the table [shared]: the steps that `use` can name */
+    const json_t *values; /* of the placeholders */
 };
 
 /* --- values --- */
@@ -83,6 +89,16 @@ static void rewrite_fill(const struct setup *s, json_t *step, json_t *rules)
         json_object_set(step, "rewrite", rules);
 }
 
+/* The key under which a step has its content. */
+static const char *step_type(const json_t *row)
+{
+    if (json_object_get(row, "file"))
+        return "file";
+    if (json_object_get(row, "snippet"))
+        return "snippet";
+    return json_object_get(row, "command") ? "command" : "note";
+}
+
 /* A step as the API shows it: a new reference, or NULL if the step does not apply. */
 static json_t *step_fill(const struct setup *s, const json_t *written)
 {
@@ -95,10 +111,8 @@ static json_t *step_fill(const struct setup *s, const json_t *written)
     json_object_update_missing(
         row, json_in(s->arena, json_deep_copy(json_object_get(s->shared, json_get_text(row, "use")))));
     when = arena_printf(s->arena, "if_%s", json_get_text(row, "when"));
-    type = json_object_get(row, "file")      ? "file"
-           : json_object_get(row, "snippet") ? "snippet"
-           : json_object_get(row, "command") ? "command"
-                                             : "note";
+    type = step_type(row);
+    /* A file or a snippet has its path under `type`, and its content under "text". */
     bool has_path = json_object_get(row, "text") != NULL;
     text = lines_fill(s, json_get_text(row, has_path ? "text" : type));
     if (json_is_null(json_object_get(s->values, when)) || !*text)
@@ -131,7 +145,7 @@ static json_t *steps_fill(const struct setup *s, const json_t *rows)
 
 /* --- clients --- */
 
-static bool lists(const json_t *client, const char *key, const char *wanted)
+static bool client_lists(const json_t *client, const char *key, const char *wanted)
 {
     const json_t *name;
     size_t i;
@@ -150,7 +164,7 @@ const char *format_of_client(struct arena *a, const char *wanted)
     if (toml_to_json(setup_table, strlen(setup_table), &table, &(struct why){ "" }) != OK)
         return NULL;
     json_object_foreach (json_object_get(json_in(a, table), "client"), name, client)
-        if (strcmp(name, wanted) == 0 || lists(client, "aliases", wanted))
+        if (strcmp(name, wanted) == 0 || client_lists(client, "aliases", wanted))
             return json_string_value(json_array_get(json_object_get(client, "formats"), 0));
     return NULL;
 }
@@ -180,7 +194,7 @@ enum err format_setup(struct arena *a, const struct pull_place *place, const str
     struct setup s = { a, json_object_get(json_in(a, table), "shared"), values_of_repo(a, place, r) };
     clients = json_array();
     json_object_foreach (json_object_get(table, "client"), name, client) {
-        if (!lists(client, "formats", r->repo->format))
+        if (!client_lists(client, "formats", r->repo->format))
             continue;
         bool is_usual = strcmp(name, r->repo->format) == 0; /* The first client is the default. */
         json_array_insert_new(clients, is_usual ? 0 : json_array_size(clients),

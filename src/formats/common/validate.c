@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Firewalls and gateways answer with status 200 and a page or an error message, and caches can keep half a
  * file. These checks tell such responses from the real ones. Some servers call every file text/html, so the
- * bytes decide. */
+ * bytes decide.
+ *
+ * A check of a download first runs on the loop, where it sees only the beginning and `r->arena` is NULL. It
+ * returns ERR_AGAIN there if it needs the whole file, and then runs again in the sandbox. */
 #include "src/formats/common/validate.h"
 
 #include <ctype.h>

@@ -10,7 +10,8 @@
 
 enum { RECIPE_WORDS = 4 }; /* NAME/VERSION/USER/CHANNEL */
 
-/* The settings of a revision's binary packages are in a document of their own. */
+/* A lost search.json has the settings of a revision's binary packages, and is rebuilt from their files. Any
+ * other lost file is a list of releases. */
 static bool plan(struct rebuild *r)
 {
     const char *revision = rebuild_between(r, ".packages/", "/search.json");
@@ -34,6 +35,7 @@ static void uploads(struct rebuild *r, struct rebuild_upload *upload)
         word[i] = strsep(&rest, "/");
     if (strcmp(file, is_search ? "conaninfo.txt" : "conanmanifest.txt") != 0 || !word[RECIPE_WORDS + 2])
         return;
+    /* REVISION, "export" or "package", and then FILE, or ID and the binary package's REVISION. */
     const char *const *below = word + RECIPE_WORDS;
     const char *recipe =
         arena_printf(a, "v2/conans/%s/%s/%s/%s/revisions/%s", word[0], word[1], word[2], word[3], below[0]);
@@ -99,6 +101,7 @@ const char *variant_conan(struct arena *a, const char *path)
     return path;
 }
 
+/* A conaninfo.txt is also recorded in the search.json of its recipe's revision (lists.c). */
 static const char *side_document(struct arena *a, const char *path)
 {
     struct file_identity file = { 0 };

@@ -8,7 +8,11 @@
  *   conanmanifest.txt    makes the revision    stays; succeeds if only its time differs
  *   any other            is replaced           stays; succeeds if it has the same bytes
  *
- * A second build of the same revision has other times in its archives and its manifest. */
+ * A second build of the same revision has other times in its archives and its manifest.
+ *
+ * conan_upload, at the end, chooses a `struct publish` for the file. The engine calls its functions in the
+ * order begin → inspect (in the sandbox) → compare → `extend` or the document's change. The last two return
+ * ERR_AGAIN for success without a change. */
 #include <string.h>
 
 #include "pantera/archive.h"
@@ -32,7 +36,7 @@ struct file { /* upload.format */
     struct conan_path p;
     const char *folder, *path, *manifest_path;
     enum archive archive;
-    bool stored; /* when the upload began */
+    bool stored; /* `path` existed when the upload began */
     unsigned char stored_sha256[32];
     const char *info;       /* of conaninfo.txt: its text */
     bool needs[NO_ARCHIVE]; /* of a manifest: the archives that contain its files */
@@ -217,7 +221,12 @@ static bool manifest_next(char **rest, const struct file *f, struct manifest_lin
         bool source = !f->p.package_id && strncmp(line, SOURCES, strlen(SOURCES)) == 0;
         bool loose = strcmp(line, f->p.package_id ? "conaninfo.txt" : "conanfile.py") == 0;
         *ret = (struct manifest_line){ .name = source ? line + strlen(SOURCES) : line, .md5 = colon + 2 };
-        ret->archive = loose ? NO_ARCHIVE : source ? EXPORT_SOURCES : f->p.package_id ? PACKAGE : EXPORT;
+        if (loose)
+            ret->archive = NO_ARCHIVE;
+        else if (source)
+            ret->archive = EXPORT_SOURCES;
+        else
+            ret->archive = f->p.package_id ? PACKAGE : EXPORT;
         return true;
     }
     return false;

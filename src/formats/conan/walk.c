@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/conan/walk.c: lists the files below a folder of a hosted repository. It reads one folder after
- * another with registry_list_all, so other requests get their turns in between. */
+ * another with registry_list_all, so other requests get their turns in between.
+ *
+ * The result has one relative path on each line. `folders` is the queue, to which on_entries adds the
+ * subfolders that it finds. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,7 +21,7 @@ struct walk {
     struct worker *worker;
     struct arena arena;
     struct folder *folders;
-    unsigned count, at;
+    unsigned count, at; /* `at` is the folder that is being listed */
     struct buf paths;
 };
 

@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Joins the shards of an upstream that has no repodata.json into one, so that the policy can filter it. */
+/* Joins the shards of an upstream that has no repodata.json into one, so that the policy can filter it.
+ *
+ * A shard has the records of one package, in MessagePack. The work has two steps:
+ *
+ *   1. conda_shard_parts reads the list of shards, and names them, so that the registry fetches them.
+ *   2. conda_shards_join appends each shard's records to the maps of repodata.json (conda_maps), as JSON.
+ *
+ * The second step notes unknown keys in `left_out`, and the packages whose shard is absent in `missing`. */
 #include "pantera/archive.h"
 #include "pantera/base/budget.h"
 #include "pantera/base/json.h"
@@ -11,7 +18,7 @@
 
 struct listed {
     struct shard_reader reader;
-    unsigned count;
+    unsigned count;                       /* of all shards, also those beyond DOCUMENT_PARTS */
     const char *packages[DOCUMENT_PARTS]; /* of the first shards */
     const char *digests[DOCUMENT_PARTS];  /* in hex */
 };

@@ -7,7 +7,10 @@
  *     base_url, or an empty line
  *     the URL of the shards, or an empty line for repodata.json
  *     PACKAGE <tab> DIGEST OF ITS SHARD                             for a list of shards
- *     FILE <tab> DIGEST <tab> SIZE <tab> DATE <tab> NAME <tab> VERSION     for repodata.json */
+ *     FILE <tab> DIGEST <tab> SIZE <tab> DATE <tab> NAME <tab> VERSION <tab> ENTRY     for repodata.json
+ *
+ * ENTRY is the record itself (served.c), or empty. conda_locate gets one table or shard at a time. With the
+ * table of shards, it only names what to read next: the package's shard, and then repodata.json. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -122,17 +125,21 @@ static enum err table_compose(const struct document_request *q, const struct doc
 static struct document table_document(struct arena *a, const struct document_kind *kind, const char *folder,
                                       const char *variant)
 {
-    struct document d = kind == &shards_table
-                            ? conda_document(a, kind, folder, CONDA_SHARDS, CONDA_SHARD_LIST)
-                        : kind == &packed_table
-                            ? conda_document(a, kind, folder, CONDA_PACKED_REPODATA, CONDA_PACKED_REPODATA)
-                            : conda_document(a, kind, folder, variant, "repodata.json");
+    struct document d;
+
+    if (kind == &shards_table)
+        d = conda_document(a, kind, folder, CONDA_SHARDS, CONDA_SHARD_LIST);
+    else if (kind == &packed_table)
+        d = conda_document(a, kind, folder, CONDA_PACKED_REPODATA, CONDA_PACKED_REPODATA);
+    else
+        d = conda_document(a, kind, folder, variant, "repodata.json");
 
     d.variant = variant;
     d.composed = true;
     return d;
 }
 
+/* document_kind.instead: upstream lacks this form of the index, so the next one is tried. */
 static bool next_form(const struct document *d, struct arena *a, struct document *ret)
 {
     *ret = table_document(a, d->kind == &shards_table ? &packed_table : &plain_table,

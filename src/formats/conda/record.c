@@ -35,7 +35,9 @@ static int64_t release_date(int64_t indexed, int64_t built)
 {
     int64_t time = indexed > 0 ? indexed : built;
 
-    return time < 0 ? 0 : time < 100000000000 ? time * 1000 : time;
+    if (time < 0)
+        return 0;
+    return time < 100000000000 ? time * 1000 : time;
 }
 
 /* "[EPOCH!]VERSION[+LOCAL]" without empty components. One underscore may end a version, as in "1.1.1_". */
@@ -127,7 +129,7 @@ static const struct field {
     const char *name;
     bool (*valid)(struct span value);
     const char *expected;
-    bool strict;   /* only some clients insist */
+    bool strict;   /* only some clients insist, so only uploads are checked */
     bool nullable; /* null is as good as a missing field */
 } fields[] = {
     { "build", is_text, "a string", false, false },

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The entry of a stored file (pantera/registry/recall.h): the name of its map, a blank, and its record in
- * JSON. It serves repodata.json and shards alike, whichever of them named the file. */
+/* Makes the *entry* that a proxy stores with a downloaded file, so that the file can stay listed after
+ * upstream has dropped it (pantera/registry/recall.h). An entry is the name of the file's map (conda_maps), a
+ * blank, and its record in JSON.
+ *
+ * Entries have this form for repodata.json and for shards alike, so most of this file translates a shard's
+ * MessagePack into JSON. */
 #include <string.h>
 
 #include "pantera/base/json.h"
@@ -12,6 +16,8 @@ enum { DEPTH_MAX = 4, DIGEST_BYTES_MAX = 64 };
 enum { UINT8_HEAD = 0xcc, UINT64_HEAD = 0xcf }; /* A zero can be written in any width. */
 
 /* NULL: records have no use for such a value. */
+/* Reads one value as JSON, and turns bytes into hexadecimal digits. NULL: records have no use for such a
+ * value. */
 /* NOLINTNEXTLINE(misc-no-recursion): DEPTH_MAX bounds it */
 static json_t *value_read(struct cursor *c, unsigned depth)
 {

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The text of repodata.json as a stream (text.h). */
+/* Reads and writes the text of repodata.json as a stream (text.h).
+ *
+ * The records are in *maps* (conda_maps), either at the top or inside the object "v3". The reader only moves
+ * forward, one key in each call of `key_read`, and notes on its way "info", the unknown keys and the maps
+ * that exist. If a caller wants a map that lies behind, repodata_enter opens the text again. */
 #include "src/formats/conda/text.h"
 
 #include <string.h>
@@ -116,7 +120,7 @@ static void unknown_read(struct repodata_reader *r, struct span key)
 }
 
 /* Reads one key. If its value is the map `wanted`, enters it and returns true. */
-static bool step(struct repodata_reader *r, const struct conda_map *wanted)
+static bool key_read(struct repodata_reader *r, const struct conda_map *wanted)
 {
     struct span key;
 
@@ -144,7 +148,7 @@ static bool step(struct repodata_reader *r, const struct conda_map *wanted)
 static bool enter_ahead(struct repodata_reader *r, const struct conda_map *map)
 {
     while (!r->ended)
-        if (step(r, map))
+        if (key_read(r, map))
             return true;
     return false;
 }
@@ -165,14 +169,14 @@ bool repodata_enter(struct repodata_reader *r, const struct conda_map *map)
 json_t *repodata_info(struct repodata_reader *r)
 {
     while (!r->info && !r->has_seen_all)
-        step(r, NULL);
+        key_read(r, NULL);
     return r->info;
 }
 
 void repodata_see_all(struct repodata_reader *r)
 {
     while (!r->has_seen_all)
-        step(r, NULL);
+        key_read(r, NULL);
 }
 
 enum err repodata_close(struct repodata_reader *r, enum err e, struct why *why)

@@ -142,6 +142,7 @@ bool cran_path_read(struct arena *a, const char *path, struct cran_path *ret)
     if (!at)
         return false;
     file_name_read(a, ret);
+    /* A stored path begins with PACKAGE/VERSION/, which is not part of the folder. */
     const char *stored =
         ret->package ? after(path, arena_printf(a, "%s/%s/", ret->package, ret->version)) : NULL;
     if (stored)

@@ -3,7 +3,10 @@
  *
  * dput sends the .dsc, the archives, the binary packages, the .buildinfo and then the .changes. The .dsc
  * comes too early to be published, so it waits in PACKAGE/incoming, and the .changes publishes it. Neither of
- * the two last files is stored, because apt has no use for them. */
+ * the two last files is stored, because apt has no use for them.
+ *
+ *   deb_changes_put loads the waiting .dsc → on_dsc passes its text on in req->context → changes_begin →
+ *   changes_inspect reads the list of files → changes_compare checks that they have all arrived */
 #include <string.h>
 
 #include "pantera/base/text.h"
@@ -92,6 +95,7 @@ static enum err changes_inspect(struct upload *u, int fd, struct why *why)
     return names_dsc ? deb_source_describe(u, c->dsc, false, why) : OK;
 }
 
+/* True if the repository has a file with this digest, other than one that waits in incoming/. */
 static bool is_published(struct upload *u, struct worker *w, const struct repo *repo,
                          const struct deb_file *file)
 {

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/deb/download.c: downloads of packages through proxies and groups. The path of a file does not
  * tell its suite, so the candidates are the indexes that clients have fetched through the proxy, in every
- * folder above the file: those of a flat repository, and those below dists/. */
+ * folder above the file: those of a flat repository, and those below dists/.
+ *
+ * indexes_list collects these candidates from the proxy's rows, and sorts the likeliest first. The registry
+ * then looks for the file in each. A *root* is the InRelease or Release of a suite. */
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
@@ -57,7 +60,8 @@ struct search {
     const char *path;
     bool source; /* the file belongs to a source package */
     struct candidate *list;
-    unsigned count, room, folders;
+    unsigned count, room;
+    unsigned folders; /* listed so far, for FOLDERS_MAX */
 };
 
 struct root {
@@ -178,6 +182,7 @@ static void dists_walk(struct search *s, const char *folder, struct root root, u
         else if (sources == s->source)
             index_add(s, child, root);
     }
+    /* This folder has a root of its own, but no index below it is cached. */
     if (root.path != outer && s->count == before && !s->source)
         suite_add(s, root);
 }

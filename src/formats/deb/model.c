@@ -22,6 +22,7 @@ void deb_place_mark(struct upload *u, const struct deb_place *place)
                "text/plain", "", 0, true);
 }
 
+/* A package's list of releases also needs the rows below dists/, for only_place. */
 static bool plan(struct rebuild *r)
 {
     if (!rebuild_plan_releases(r))
@@ -66,6 +67,7 @@ static void place_add(struct rebuild *r, struct rebuild_upload *upload, const ch
     rebuild_add(r, upload);
 }
 
+/* Replays a package once for each place in which it was published. */
 static void uploads(struct rebuild *r, struct rebuild_upload *upload)
 {
     const char *file = upload->file->path, *place;

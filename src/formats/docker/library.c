@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/docker/library.c: some registries keep images with a name of one segment below library/.
- * Clients add that prefix only for their default registry, so a proxy tries it after upstream has not found
- * the short name. The image is then cached and judged under its full name. A third-party repository has its
- * images under that name too. */
+/* Resolves short image names. Some registries keep an image such as "nginx" (the *short* name) as
+ * "library/nginx" (the *full* name), and clients add that prefix only for their default registry.
+ *
+ * A proxy or group tries the short name first. If that fails, remote_failed repeats the request with the full
+ * name, and keeps the first name and its error in the call's `short_*` fields. The image is then cached and
+ * judged under its full name.
+ *
+ * A third-party repository has its images under the full name too. library_name finds that from the rows. */
 #include <string.h>
 
 #include "pantera/meta/policy/notation.h"
@@ -73,7 +77,8 @@ bool library_name_is_certain(const struct oci_call *c)
     return c->short_image && means_unknown_name(c->short_err);
 }
 
-static bool may_help(struct oci_call *c, const struct repo *repo, enum err e, const char *full)
+/* True if a second attempt with the full name could succeed after the error `e`. */
+static bool full_name_may_help(struct oci_call *c, const struct repo *repo, enum err e, const char *full)
 {
     struct registry *r = worker_of(c->req)->registry;
     const struct repo **proxies = registry_members(r, &c->req->arena, repo, REPO_PROXY);
@@ -99,15 +104,16 @@ void remote_failed(struct oci_call *c, enum err e, const struct why *why, const 
     bool meets_allowlist =
         why_cause(why) == CAUSE_NOT_APPROVED || why_cause(&c->short_why) == CAUSE_NOT_APPROVED;
 
-    if (repo && !strchr(c->image, '/') && may_help(c, repo, e, full)) {
+    if (repo && !strchr(c->image, '/') && full_name_may_help(c, repo, e, full)) {
         c->short_image = c->image;
         c->short_err = e;
         c->short_why = why ? *why : (struct why){ "" };
         c->image = full;
         again(c, repo);
     } else if (repo && again == remote_manifest && err_is_outage(e) && push_probe_answer(c, repo)) {
-        return;
+        return; /* push_probe_answer has had a hosted member answer. */
     } else if (c->short_image && !meets_allowlist && means_unknown_name(e)) {
+        /* The full name is unknown too, so the client gets the error for the name that it asked for. */
         oci_fail_as(c->req, c->short_err, &c->short_why, missing);
     } else {
         oci_fail_as(c->req, e, why, missing);

@@ -20,6 +20,7 @@ static bool plan(struct rebuild *r)
     return true;
 }
 
+/* Replays a stored manifest as a push of IMAGE@DIGEST, which adds it to its subject's referrers. */
 static void uploads(struct rebuild *r, struct rebuild_upload *upload)
 {
     const char *digest = upload->path + strlen(r->plan.folders[0]) + 1; /* ALGORITHM/HEX */

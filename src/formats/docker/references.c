@@ -3,7 +3,10 @@
  *
  * A client does not upload a part that it has found, but the last image with that part can be deleted before
  * the manifest arrives. The repository then keeps the part as a deleted file, and the push restores it. A
- * deleted manifest is read first, so that the same commit restores its layers too. */
+ * deleted manifest is read first, so that the same commit restores its layers too.
+ *
+ * Reading pauses the upload's `compare`, which then runs again from the start. So each run of
+ * oci_references_check reads at most one more deleted manifest, and the last run restores the parts. */
 #include <string.h>
 
 #include "pantera/base/json.h"
@@ -73,7 +76,7 @@ static const char *part_path(const struct reference_check *c, const struct oci_d
     return is_manifest ? manifest_path(&u->arena, u->package, d) : blob_path(&u->arena, u->package, d);
 }
 
-/* Collections keep what a commit expects. */
+/* True if the part exists. The commit then expects it, which keeps a collection from deleting it. */
 static bool part_expect(struct reference_check *c, const char *path)
 {
     struct registry_stat stat;
@@ -84,6 +87,7 @@ static bool part_expect(struct reference_check *c, const char *path)
     return true;
 }
 
+/* True if the part is among the deleted files, and is now noted for the commit to restore. */
 static bool part_restore(struct reference_check *c, const char *path, bool is_manifest)
 {
     struct deleted_manifest *d = *c->read;
@@ -118,6 +122,7 @@ static const char *part_find(struct reference_check *c, const struct oci_referen
 
 /* --- all references --- */
 
+/* `ends_claims`: the push is finished with this manifest, so it no longer claims the parts (commit_claim). */
 static enum err references_find(struct reference_check *c, const struct oci_manifest *m, bool ends_claims,
                                 struct why *why)
 {

@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The documents through which proxies and groups read manifests, configurations and layers. */
+/* The documents through which proxies and groups read manifests, configurations and layers.
+ *
+ * Each kind has a `compose` function, which runs on the pool:
+ *
+ *   manifest   the bytes that the client gets
+ *   facts      what remote_manifest.c and remote_tag.c need to know about a manifest; see facts_of
+ *   config     the creation date in an image's configuration
+ *   layer      whether a layer is an archive, which a runtime could run */
 #include "src/formats/docker/remote_documents.h"
 
 #include <stdlib.h>
@@ -15,8 +22,8 @@
 
 /* --- compose functions: on the pool --- */
 
-/* A variant is "<reference>" or "<reference> <rest>". The rest is the judged digest for a manifest
- * and the known dates for facts. */
+/* A variant is "REFERENCE" or "REFERENCE REST". For a manifest, the rest is the digest that the policy has
+ * allowed. For facts, it is the dates that have been read so far (remote_date_of). */
 static const char *variant_rest(const char *variant)
 {
     const char *space = strchr(variant, ' ');
@@ -62,7 +69,7 @@ static enum err read_manifest(const struct document_request *q, const struct doc
     return OK;
 }
 
-/* Gives the first valid manifest or, after JUDGE, the first with the judged digest. */
+/* Gives the first valid manifest. If the variant names a digest, only a manifest with that digest counts. */
 static enum err compose_manifest(const struct document_request *q, const struct document_source *sources,
                                  unsigned count, struct buf *ret, struct document_answer *answer,
                                  struct why *why)
@@ -133,9 +140,14 @@ static const char *subject_of(const struct document_request *q, const struct oci
     return m->kind == OCI_KIND_ATTACHMENT && has_subject ? oci_digest_text(q->arena, &subject) : NULL;
 }
 
-/* {repo, judged, digest, created, ask?, image?, parts, platforms, subject?, layers?, oci?}. `ask`: the digest
- * of the object that has the date; `image`: that object is an image, not a configuration; `oci`: the manifest
- * has OCI's media type. */
+/* Describes one member's manifest:
+ *
+ *   repo, judged       the member, and whether a policy applies to it
+ *   digest, subject?   its own digest, and that of the image which it accompanies
+ *   parts, platforms   the manifests that an index lists, and their platforms by digest
+ *   created            its date in ms; 0 if it has none, and -1 if another object must be read for it
+ *   ask?, image?       the digest of that object, and whether it is an image instead of a configuration
+ *   layers?, oci?      the layers that could make it runnable, and whether it has OCI's media type */
 static json_t *facts_of(const struct document_request *q, const struct document_source *s,
                         const struct oci_manifest *m)
 {

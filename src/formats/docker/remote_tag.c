@@ -16,7 +16,13 @@
  *   partial   only the cache has the image, without a platform in use. One with more platforms is better.
  *   doubtful  no client has got the image, and a platform is undated. The tag's present image is better.
  *
- * This only chooses. remote_manifest.c then puts the chosen image through the checks of every pull. */
+ * This only chooses. remote_manifest.c then puts the chosen image through the checks of every pull.
+ *
+ * search_run repeats search_step until a step waits for a callback, which calls search_run again. CHECK is:
+ *
+ *   candidate_check → cache_check → on_surveyed → upstream_check → on_probed
+ *
+ * Steps that do not apply are skipped. on_surveyed and on_probed can end the search. */
 #include "src/formats/docker/remote_tag.h"
 
 #include <stdlib.h>
@@ -52,16 +58,18 @@ struct candidate {
 struct tag_search { /* the request's memory */
     struct oci_call *call;
     struct repo_ref owner; /* the proxy that has the tag; in a group, other members may have its content */
-    const char *newest;
+    const char *newest;    /* the digest that the tag has now */
     struct targets former;
     json_t *used_platforms; /* their names are the keys */
     unsigned recent_count;  /* of the images that USE has read */
-    bool knows_use;
-    unsigned position; /* of the candidate, for image_at */
+    bool knows_use;         /* USE is finished */
+    unsigned position;      /* of the candidate, for image_at */
     struct candidate candidate;
     struct candidate fallback; /* partial if it has `cached`, or else doubtful; or zeroed */
     bool is_cut_off;           /* upstream is failing or has deleted the fallback, so only the cache counts */
-    bool is_running, is_waiting, is_over;
+    bool is_running;           /* search_run's loop is on the stack */
+    bool is_waiting;           /* for a callback */
+    bool is_over;              /* `candidate` is the result; without a digest, no image was allowed */
     tag_resolved_cb *done;
     void *arg;
 };

@@ -7,7 +7,10 @@
  * "prod". A path that exists is never replaced, so no tag moves.
  *
  *   next named file → READ a deleted manifest (pool) → plan what it needs ─→ COMMIT → next named file
- *                       ↑__________________________________________________|  */
+ *                       ↑__________________________________________________|
+ *
+ * A request either restores named paths, or *undoes* one deletion; `choice.deletion_id` is then set. A
+ * *companion* is a file that returns only if it was not deleted before its image, such as a signature. */
 #include <string.h>
 
 #include "pantera/base/json.h"
@@ -33,10 +36,10 @@ struct image_plan {
     struct arena arena;
     json_t *paths; /* the keys; they include the needed files that exist, which retention then keeps */
     struct planned_file *files; /* those that name others; the first one was named by the user */
-    unsigned count, read_count;
-    const char *subject_list; /* the referrers of the first file's subject, or NULL */
-    json_t *descriptor;
-    const char *obstacle; /* why the image cannot be made whole; or NULL */
+    unsigned count, read_count; /* files[read_count] is the next to be read */
+    const char *subject_list;   /* the referrers of the first file's subject, or NULL */
+    json_t *descriptor;         /* the entry to add to `subject_list` */
+    const char *obstacle;       /* why the image cannot be made whole; or NULL */
     /* of the file that has just been read */
     struct format_needs mentioned;
     struct oci_manifest manifest;
@@ -47,10 +50,10 @@ struct image_restore {
     registry_done_cb *done;
     struct deleted_choice choice;
     bool is_dry_run;
-    json_t *named; /* paths */
-    size_t named_at;
+    json_t *named;   /* paths */
+    size_t named_at; /* the next of them to plan */
     struct image_plan plan;
-    struct why first_obstacle;
+    struct why first_obstacle; /* empty so far, or the error with which the request ends */
 };
 
 static void next_image(struct image_restore *r);

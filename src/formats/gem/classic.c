@@ -3,7 +3,11 @@
  * lists and specifications are translated, so that proxies and groups offer one kind of index:
  *
  *     specs.4.8.gz, and prerelease_specs.4.8.gz as its last part      → the lines of /versions
- *     quick/Marshal.4.8/NAME-VERSION.gemspec.rz, as parts of a list   → the lines of /info/NAME */
+ *     quick/Marshal.4.8/NAME-VERSION.gemspec.rz, as parts of a list   → the lines of /info/NAME
+ *
+ * The registry gets here through document_kind.instead, when upstream lacks a file:
+ *
+ *     /info/NAME → /versions (if that exists, upstream just lacks the gem) → specs.4.8.gz */
 #include <string.h>
 
 #include "pantera/archive.h"
@@ -71,7 +75,7 @@ static enum err list_read(const struct document_source *s, const char *wanted, s
 }
 
 /* The list of pre-releases that belongs to the main list, or NULL. */
-static const struct document_source *early_list(const struct document_source *s)
+static const struct document_source *prerelease_list(const struct document_source *s)
 {
     const struct document_source *last = s->part_count ? &s->parts[s->part_count - 1] : NULL;
 
@@ -180,7 +184,7 @@ enum err gem_classic_versions(const struct document_source *s, struct arena *a, 
     /* No index has this digest, so Bundler always asks whether /info/NAME has changed. */
     for (unsigned i = 0; i < list.count; i++)
         (void)buf_printf(ret, "%s %s %032d\n", list.gems[i].name, list.gems[i].number, 0);
-    return e || !early_list(s) ? e : gem_classic_versions(early_list(s), a, ret, why);
+    return e || !prerelease_list(s) ? e : gem_classic_versions(prerelease_list(s), a, ret, why);
 }
 
 /* A version whose specification is missing or damaged is left out, because clients could not install it. */
@@ -211,7 +215,7 @@ static enum err info_lines_add(const struct document_source *s, const char *pack
 
     for (unsigned i = 0; i < list.count && i < s->part_count && !budget_spent(); i++)
         info_line_add(&s->parts[i], list.gems[i].number, a, ret);
-    return e || !early_list(s) ? e : info_lines_add(early_list(s), package, a, ret, why);
+    return e || !prerelease_list(s) ? e : info_lines_add(prerelease_list(s), package, a, ret, why);
 }
 
 enum err gem_info_text(const struct document_source *s, const char *package, struct arena *a, struct buf *ret,
@@ -237,7 +241,7 @@ static bool has_file(const struct document_source *s, const struct file_want *wa
     for (unsigned i = 0; i < list.count; i++)
         if (strcmp(stem, arena_printf(a, "%s-%s", want->package, list.gems[i].number)) == 0)
             return true;
-    return early_list(s) && has_file(early_list(s), want, a);
+    return prerelease_list(s) && has_file(prerelease_list(s), want, a);
 }
 
 /* A lock file needs no specification, so the list alone decides. It has neither digests nor dates. */

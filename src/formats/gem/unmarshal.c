@@ -83,7 +83,12 @@ static json_t *link_read(struct reader *r, const json_t *known)
 static const char *name_read(struct reader *r)
 {
     uint8_t type = cursor_u8(&r->c);
-    json_t *symbol = type == ':' ? symbol_read(r) : type == ';' ? link_read(r, r->symbols) : damaged(r);
+    json_t *symbol;
+
+    if (type == ':')
+        symbol = symbol_read(r);
+    else
+        symbol = type == ';' ? link_read(r, r->symbols) : damaged(r);
     const char *name = json_is_string(symbol) ? json_string_value(symbol) + 1 : "";
 
     json_decref(symbol);

@@ -2,7 +2,11 @@
 /* Makes index.yaml of a proxy or group in two steps, so that an upload or a new block parses no large index.
  * Each member's index is prepared once, as a line for each entry; the merge only chooses among these lines.
  *
- *     NAME <tab> VERSION <tab> CREATED_MS <tab> SHA256 <tab> JSON */
+ *     NAME <tab> VERSION <tab> CREATED_MS <tab> SHA256 <tab> JSON
+ *
+ * lines_compose prepares. index_compose reads the lines of all members, keeps one allowed line for each
+ * version, adds the charts that a proxy still lists although upstream has dropped them
+ * (pantera/registry/recall.h), and writes the result. */
 #include <stdlib.h>
 #include <string.h>
 

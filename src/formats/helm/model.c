@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How helm repositories store their packages, and rebuild a lost index (pantera/packages/model.h). */
+/* How helm repositories store their packages, and rebuild a lost index (pantera/packages/model.h).
+ *
+ * One index lists all charts of a repository. Each of its entries is read as a release, with the chart's name
+ * in `variant`. */
 #include "pantera/packages/rebuild.h"
 
 #include <string.h>

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Appends charts to a repository's index (pantera/registry/tail.h). An entry is an index with one chart. The
- * merged index is served as it is, so it has the same bytes that rewriting the index would have produced. */
+ * merged index is served as it is, so it has the same bytes that rewriting the index would have produced.
+ *
+ * index_excerpt cuts the index down to the chart that an upload changes. helm_tail_merge sorts the appended
+ * charts, and inserts them into the stored text by name and version. */
 #include <stdlib.h>
 #include <string.h>
 

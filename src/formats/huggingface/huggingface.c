@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Routes the requests of huggingface_hub, the client of models and data sets, and describes the format. */
+/* Routes the requests of huggingface_hub, the client of models and data sets, and describes the format.
+ *
+ *   huggingface_handle finds the route → format_dispatch checks the permission → on_permitted →
+ *   on_body, if the route needs the body → the route's handler */
 #include <string.h>
 
 #include "pantera/base/json.h"

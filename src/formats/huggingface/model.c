@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tells shared code how models are stored, and how a lost history is rebuilt (pantera/packages/model.h). */
+/* Tells shared code how models are stored, and how a lost history is rebuilt (pantera/packages/model.h).
+ *
+ * A rebuild has three steps. rebuild_plan chooses the rows. records_replay imports each commit's record
+ * (history.h), which restores the commit's branch and message. rows_add then gives each commit its files. */
 #include "pantera/base/json.h"
 #include "pantera/packages/rebuild.h"
 #include "src/formats/common/clients.h"

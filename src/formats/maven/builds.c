@@ -1,8 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A build's files are judged by their Last-Modified, so a build is offered once both its metadata's date and
- * its POM are old enough. The POM's date is requested only when the build is due. That also skips an
- * uncached build if upstream has deleted it or is down. A cached build stays available, because repositories
- * delete old builds routinely. */
+/* Chooses the build of a snapshot that a proxy offers (builds.h). build_choose tries the current build, and
+ * then the former ones that the proxy has seen, newest first.
+ *
+ * A build's files are judged by their Last-Modified, so a build is offered once both its metadata's date and
+ * its POM are old enough. The POM's date is requested only when the build is due. That also skips an uncached
+ * build if upstream has deleted it or is down. A cached build stays available, because repositories delete
+ * old builds routinely.
+ *
+ * The choice is made several times: maven_build_undated names the next POM whose date is missing, until none
+ * is. maven_build_resolve then applies the result. */
 #include "src/formats/maven/builds.h"
 
 #include <string.h>
@@ -64,6 +70,7 @@ static struct build_choice build_choose(const struct maven_metadata *m, const st
         if (strlen(pom) > LIMIT_PATH)
             continue;
         const struct document_date *date = document_date_find(s, build->version);
+        /* Without `date`, it has not been requested yet. Otherwise upstream may have failed to give one. */
         bool is_dated = date && date->released_ms > 0;
         if (!policy_judge_file(s->policy, choice.snapshot, build->date_ms, NULL, pom).allowed ||
             (is_dated &&

@@ -8,6 +8,7 @@
 #include "src/formats/maven/maven.h"
 #include "src/formats/maven/metadata.h"
 
+/* True if the copy includes a file of `artifact`, in the group whose list of plugins is `document`. */
 static bool is_copied(struct arena *a, const struct package_restoring *r, const char *document,
                       const char *artifact)
 {
@@ -21,6 +22,8 @@ static bool is_copied(struct arena *a, const struct package_restoring *r, const 
     return false;
 }
 
+/* Adds the copied plugins of the source's list (r->before) to the target's list (`data`). ERR_AGAIN leaves
+ * the target's list as it is. */
 static enum err plugins_merge(struct upload *u, const char *data, size_t size, struct buf *ret,
                               struct why *why)
 {

@@ -1,8 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tells the metadata how far a deploy has come (pantera/meta/artifacts/completion.h).
+/* Decides when a release that arrives in several uploads is complete, and so gets listed
+ * (pantera/meta/artifacts/completion.h).
  *
  * Maven and Gradle send maven-metadata.xml after the files, so their releases wait for that document. Scripts
- * and other clients may never send it, so their releases are complete as soon as a build could use them. */
+ * and other clients may never send it, so their releases are complete as soon as a build could use them.
+ *
+ *   a file                     maven_file_describe says whether it is usable, and whether more follows
+ *   an artifact's metadata     maven_releases_finish completes the open releases that it lists
+ *   a snapshot's metadata      maven_build_finish completes the build that it names */
 #include <string.h>
 
 #include "pantera/base/text.h"

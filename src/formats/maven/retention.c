@@ -3,7 +3,10 @@
  * another POM: its parent and the BOMs that it imports.
  *
  * A key is "GROUP:ARTIFACT:VERSION". A part that the POM alone does not determine (a range, or a
- * property of its parent) is "*", which keeps every version that it could mean. */
+ * property of its parent) is "*", which keeps every version that it could mean.
+ *
+ * maven_links gives retention two lists of keys for a POM: those that it *needs*, and, if it can be a parent
+ * or a BOM, those that it *offers*. A version stays while a file that stays needs one of its keys. */
 #include <string.h>
 
 #include "pantera/base/budget.h"

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How npm repositories store their packages, and rebuild a lost index (pantera/packages/model.h). */
+/* How npm repositories store their packages, and rebuild a lost index (pantera/packages/model.h).
+ *
+ * A package's document, the packument, keeps npm's own form. packument_read shows it to shared code as a list
+ * of releases, and packument_write applies that list's changes to the document. */
 #include "pantera/packages/rebuild.h"
 
 #include <string.h>
@@ -78,6 +81,7 @@ static enum err packument_write(const struct releases *all, struct buf *ret)
     const char *version;
     void *next;
 
+    /* The first releases of an empty document come from another one, which is their `shared`. */
     if (all->count && !json_object_size(versions)) {
         json_object_update_missing(doc, all->list->shared); /* the description and the readme */
         json_object_set(json_object_get(doc, "time"), "created",

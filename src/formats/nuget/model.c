@@ -39,7 +39,8 @@ static const struct stored_file *sibling(struct rebuild *r, const char *path, co
     return rebuild_file(r, arena_printf(&r->arena, "%.*s%s", stem, path, extension));
 }
 
-/* Symbols must follow their package, but after an import they can have the earlier date. */
+/* Symbols must be replayed after their package, but after an import they can have the earlier date. The rows
+ * are in the order of the replay, so comparing their addresses tells which comes first. */
 static void uploads(struct rebuild *r, struct rebuild_upload *upload)
 {
     const struct stored_file *file = upload->file;

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/nuget/service.c: the service index names the URL of every resource. Writes ours, and finds the
- * resources of an upstream. */
+ * resources of an upstream.
+ *
+ * nuget_resource looks up a URL in upstream's index, and nuget_page describes a page that another index links
+ * to. Our own index is fixed, except that nuget_service_get leaves out the vulnerabilities if nobody has any
+ * data. For that it reads `lacking_upstreams`, which counts the upstreams without that resource. */
 #include <string.h>
 
 #include "pantera/base/json.h"

@@ -1,6 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads symbol packages (.snupkg). Their portable PDB files are stored under the keys by which debuggers ask
- * for them ("Portable PDB v1.0", ECMA-335 §II.24.2, "SSQP Key Conventions"). Pure. */
+ * for them ("Portable PDB v1.0", ECMA-335 §II.24.2, "SSQP Key Conventions"). Pure.
+ *
+ * Two functions read archives, one after the other:
+ *
+ *   1. snupkg_inspect reads the upload, and stores each PDB file under its name and GUID.
+ *   2. snupkg_verify reads the stored .nupkg, and checks that its assemblies name those GUIDs. */
 #include <string.h>
 
 #include "pantera/archive.h"
@@ -168,7 +173,7 @@ enum err snupkg_inspect(struct upload *u, int fd, struct why *why)
 
 struct assembly_reader {
     struct arena *arena;
-    json_t *pdbs;      /* {name: {GUID: an assembly names it}} */
+    json_t *pdbs;      /* {name: {GUID: true once an assembly has named it}} */
     json_t *guids;     /* those for the current assembly */
     json_t *expecting; /* the names of the PDB files that some assembly asks for */
     const char *name;  /* of the current assembly's PDB file */

@@ -95,7 +95,7 @@ static enum err symbols_remove(const struct releases_edit *edit, struct releases
 
     upload_delete(u, path, false);
     if (!release)
-        return ERR_AGAIN;
+        return ERR_AGAIN; /* The list of releases stays as it is. */
     for (unsigned i = 0; i < release->file_count; i++) {
         const struct release_file *file = &release->files[i];
         if (nuget_symbol_parse(all->arena, file->path, &symbol))
@@ -185,6 +185,7 @@ static const char *key_folder(struct arena *a, const char *path)
     return nuget_symbol_folder(a, values[0], arena_strndup(a, values[1], NUGET_GUID_DIGITS));
 }
 
+/* Sends the first PDB file with this key whose package the caller can read and the policy allows. */
 void nuget_symbol_get(struct http_request *req, const struct repo *repo, const char *path)
 {
     struct worker *w = worker_of(req);

@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/nuget/vulnerabilities.c: the resource VulnerabilityInfo, with which a restore audits its
  * packages. The client downloads the whole list, so upstream learns no names. The pages of all upstreams
- * and our findings become one page, because a client accepts at most 16. */
+ * and our findings become one page, because a client accepts at most 16.
+ *
+ * The client reads index.json, and then the page that it names. Without findings of our own, both are a
+ * cached document, vulnerabilities_kind, unless the repository fails incomplete audits. Otherwise the page is
+ * made for each request:
+ *
+ *   audit_look_up → on_findings reads upstream's page → on_upstream_page → audit_answer → findings_merge */
 #include <string.h>
 
 #include "pantera/base/budget.h"

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How pakx repositories store their packages, and rebuild a lost index (pantera/packages/model.h). */
+/* How pakx repositories store their packages, and rebuild a lost index (pantera/packages/model.h).
+ *
+ * A package has two documents: its list of releases, and its registration in .pakx/PACKAGE.json. Of a lost
+ * registration, only the owner can be rebuilt. */
 #include "pantera/packages/rebuild.h"
 
 #include <string.h>
@@ -46,7 +49,9 @@ const struct package_model pakx_model = {
     .finish = finish,
 };
 
-static enum err leave(struct upload *u, const char *data, size_t size, struct buf *ret, struct why *why)
+/* A change that leaves the document as it is, for which ERR_AGAIN stands. */
+static enum err keep_unchanged(struct upload *u, const char *data, size_t size, struct buf *ret,
+                               struct why *why)
 {
     (void)u, (void)data, (void)size, (void)ret, (void)why;
     return ERR_AGAIN;
@@ -56,7 +61,7 @@ static enum err leave(struct upload *u, const char *data, size_t size, struct bu
 void pakx_registration_mend(struct http_request *req, const struct repo *repo, const char *path,
                             registry_done_cb *done)
 {
-    static const struct package_document unchanged = { "application/json", KIB(64), leave };
+    static const struct package_document unchanged = { "application/json", KIB(64), keep_unchanged };
     struct upload *u = package_change(req, repo, done);
 
     u->document = arena_strdup(&u->arena, path);

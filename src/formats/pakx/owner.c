@@ -1,6 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/pakx/owner.c: decides who may change a package. A package belongs to the user who registered
- * it, or else to the one who published it first. Other users need the right to delete in the repository. */
+/* Decides who may change a package. The first rule that applies decides:
+ *
+ *   1. Anyone may change a package without a slash in its name, and a user who may delete a package may
+ *      also change it.
+ *   2. A registered package belongs to the user who registered it.
+ *   3. An unregistered package USER/NAME can be changed by its namesake, the user USER.
+ *   4. Otherwise it belongs to the user who published its oldest version, if that user is known.
+ *
+ * Access to the repository itself is checked before. */
 #include <string.h>
 
 #include "pantera/registry/reach.h"
@@ -35,12 +42,12 @@ enum err pakx_may_change(struct http_request *req, const struct repo *repo, cons
     const char *owner = json_string_value(json_object_get(registration, "publisher"));
     const char *user = req->user ? req->user : "";
     size_t length = strlen(user);
-    bool namesake = strncmp(package, user, length) == 0 && package[length] == '/';
+    bool is_namesake = strncmp(package, user, length) == 0 && package[length] == '/';
 
     if (!strchr(package, '/') ||
         reach_has(reach_of(&req->arena, req->principal, repo->name, repo->type, REPO_DELETE), NULL, package))
         return OK;
-    if (!owner && !namesake)
+    if (!owner && !is_namesake)
         owner = first_publisher(req, repo, package);
     if (!owner || strcmp(owner, user) == 0)
         return OK;

@@ -2,7 +2,12 @@
 /* src/formats/php/audit.c: composer audit posts the names of a project's packages as a form, and gets their
  * advisories. Upstream is asked too, but it must not learn the private names in the same form.
  *
- *   read the form → look up private names and findings → ask each upstream's API → merge */
+ *   read the form → look up private names and findings → ask each upstream's API → merge
+ *
+ * on_offers learns from the upstreams' roots how they offer advisories, and chooses one of two ways:
+ *
+ *   API        api_ask → on_api_answer, for each upstream that has one
+ *   metadata   gather_next → on_metadata, for each public package, if no upstream has an API */
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,12 +33,12 @@ struct audit { /* the request's memory */
     unsigned proxy_count;
 
     /* For upstreams with an API. */
-    const json_t *apis;
-    size_t api_at; /* counts down, because the answer of the first ends the audit */
+    const json_t *apis; /* [{url, proxy}] */
+    size_t api_at;      /* counts down, because the answer of the first ends the audit */
 
     /* For an upstream without an API. */
-    unsigned next;
-    enum err gather_err;
+    unsigned next;          /* the index in found->names of the next package to read */
+    enum err gather_err;    /* of the last read that failed */
     struct strbuf gathered; /* the members of "advisories" */
 };
 

@@ -16,15 +16,16 @@ const char *php_text(const json_t *object, const char *name)
 
 /* --- names --- */
 
-/* Words of lower-case letters and digits, with separators between them: one of "._-", or "--" in `name`. */
+/* Words of lower-case letters and digits, with one of "._-" between them. In the part after the slash
+ * (`name`), "--" is allowed too. */
 static bool part_valid(const char *s, size_t length, bool name)
 {
     for (size_t i = 0; i < length; i++) {
         bool separator = strchr("._-", s[i]) != NULL;
-        bool first = separator && (i == 0 || strchr("._-", s[i - 1]));
+        bool lacks_word_before = separator && (i == 0 || strchr("._-", s[i - 1]));
         if (!separator && !islower((unsigned char)s[i]) && !isdigit((unsigned char)s[i]))
             return false;
-        if (first && !(name && i > 1 && s[i] == '-' && s[i - 1] == '-' && s[i - 2] != '-'))
+        if (lacks_word_before && !(name && i > 1 && s[i] == '-' && s[i - 1] == '-' && s[i - 2] != '-'))
             return false;
     }
     return length && !strchr("._-", s[length - 1]);

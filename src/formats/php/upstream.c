@@ -10,7 +10,10 @@
  *   includes             files with many packages, as Satis writes them
  *
  * In the last two cases the package's document is the root, and the other files are its parts. The root is
- * also a part of a package's own file, because it can name a mirror for all archives. */
+ * also a part of a package's own file, because it can name a mirror for all archives.
+ *
+ * The registry calls metadata_find for the package's URL, php_parts for the other files that it must fetch,
+ * and then php_parse, which turns each version into a release with the path and URL of its archive. */
 #include <string.h>
 
 #include "pantera/base/budget.h"
@@ -100,7 +103,8 @@ static const struct document_kind last_kind = { .name = "php-part",
                                                 .compose = document_pass };
 DOCUMENT_NAMED(last_kind);
 
-/* A digest in the path lets all packages share one cached copy, which never needs revalidation. */
+/* A digest in the path lets all packages share one cached copy, which never needs revalidation. The variant
+ * carries three lines to included_parts: the package, the root's URL and its providers-url. */
 static void part_add(struct listing *l, const struct document_kind *kind, const char *url,
                      const json_t *about)
 {

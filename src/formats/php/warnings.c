@@ -1,7 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/php/warnings.c: what upstreams warn of: security advisories, and filter lists such as that of
  * malware. An upstream's root says how it offers them, and the metadata of a package has the entries. Pure.
- * Not here: the API for advisories (audit.c). */
+ * Not here: the API for advisories (audit.c).
+ *
+ *   php_offers              sums up the roots of all upstreams; php.h lists its fields
+ *   php_root_add_warnings   announces these offers in our own root
+ *   php_summary             passes on an upstream's summary of its filter lists
+ *   php_metadata_compose    adds the upstreams' entries to the metadata of a package */
 #include <string.h>
 
 #include "pantera/base/budget.h"

@@ -34,6 +34,7 @@ static bool plan(struct rebuild *r)
     return r->plan.package != NULL;
 }
 
+/* A lost metadata file needs only its own wheel replayed. A lost document needs all files. */
 static void uploads(struct rebuild *r, struct rebuild_upload *upload)
 {
     const char *wheel = rebuild_between(r, ".pypi/metadata/", "");

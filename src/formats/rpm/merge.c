@@ -66,8 +66,8 @@ static bool content_find(const char *text, size_t size, const char **ret_begin, 
     return end > begin;
 }
 
-/* Puts the elements of a further document into the root element of the first. Documents of modules are just
- * joined. */
+/* Adds one member's document, `text`, to those that are already in `ret`. The elements of an XML document go
+ * into the root element of the first. YAML documents of modules are just joined. */
 enum err rpm_merge(const char *index, const char *text, size_t size, struct buf *ret, struct why *why)
 {
     const char *begin, *end, *our_begin, *our_end;

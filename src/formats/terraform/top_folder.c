@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds the name of the one folder at the top of a module's archive. GitHub's archives have such a folder,
- * and addresses write it as a star. Clients do not expand a star in a registry's answer. */
+ * and addresses write it as a star. Clients do not expand a star in a registry's answer.
+ *
+ *   top_folder_find opens the archive → on_opened → search_run (pool) → reading_run (sandbox) → search_end */
 #include "src/formats/terraform/top_folder.h"
 
 #include <string.h>

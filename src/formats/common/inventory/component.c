@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Turns an entry of an SBOM into items of the index, one for each name by which people ask for it. */
+/* Turns an entry of an SBOM into items of the index, one for each name by which people ask for it.
+ *
+ * component_index adds a package under the name in each of its package URLs, and also under its longer name
+ * with the subpath, its Maven artifact in any group, and its source package, where those apply. A package
+ * without a usable URL gets the type "generic", and counts in `dropped`. component_find later resolves the
+ * references of vulnerabilities to these entries. */
 #include <string.h>
 #include <strings.h>
 

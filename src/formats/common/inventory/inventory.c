@@ -1,5 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Chooses the reader of a file, and turns declared dependencies into plain ranges. */
+/* Finds out which packages a stored file names (pantera/format/inventory.h). file_inventory_read runs
+ * inventory_run in the sandbox, which chooses one of three readers:
+ *
+ *   a package              dependencies_read, below, turns its declared dependencies into plain ranges
+ *   an image's manifest    image_links_read (docker/image/links.c)
+ *   an SBOM, or a scan     sbom_read (sbom.c)
+ *
+ * inventory_arguments carries the input into the sandbox. inventory_results carries the result back, and
+ * checks it, because the server does not trust the sandbox. */
 #include <ctype.h>
 #include <fnmatch.h>
 #include <string.h>

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Turns the vulnerabilities of a CycloneDX document into items (pantera/format/inventory.h). */
+/* Turns the vulnerabilities of a CycloneDX document into items (pantera/format/inventory.h).
+ *
+ * vulnerability_index reads the ids and the severity of one vulnerability. For each component that it
+ * affects, target_index then finds the fixed version, and describes the finding in JSON. Each id gets an item
+ * with that description, so a search by any alias finds it. */
 #include <ctype.h>
 #include <string.h>
 #include <strings.h>
@@ -15,7 +19,7 @@
 enum { ID_MAX = 64, DESCRIBED_IDS_MAX = 8, NAME_BYTES_MAX = 300, VERSION_MAX = 100, SUMMARY_MAX = 160 };
 
 struct vulnerability {
-    json_t *ids; /* as keys; its own comes first */
+    json_t *ids; /* the keys are its ids, beginning with its own */
     enum severity severity;
     const char *summary, *recommendation;
 };

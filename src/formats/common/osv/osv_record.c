@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reduces one OSV record to what the cluster stores. */
+/* Reduces one OSV record to what the cluster stores. osv_record_read takes three steps:
+ *
+ *   1. record_parse reads the JSON or YAML.
+ *   2. record_shorten keeps the fields that are needed, and cuts long texts. That gives `shortened`.
+ *   3. result_make derives `result` from it: the advisory, and its affected packages. For malware, those
+ *      packages become blocks. */
 #include <string.h>
 #include <strings.h>
 

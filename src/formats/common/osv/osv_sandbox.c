@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The jobs of the sandbox that unpack feeds and read their records. */
+/* The jobs of the sandbox that unpack feeds and read their records.
+ *
+ * Both work with a *batch*, which has each record's file name and then its text, each followed by a NUL.
+ * osv_unpack writes the records of an archive as a batch, and osv_read parses a batch. */
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
@@ -14,6 +17,7 @@
 #define HELPER_NAME ".advisories" /* no repository can have this name */
 enum { READ_CPU_MS = 10000, UNPACK_CPU_MS = 240000 };
 
+/* Replaces NUL bytes, which would end the record early. */
 void osv_batch_append(struct buf *batch, const void *data, size_t size)
 {
     if (!size || buf_add(batch, data, size) != OK)

@@ -1,7 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Completes the copy of a tag or digest (format.copy): its manifest, the manifests of its platforms, their
  * layers, and the signatures, attestations and other referrers of each manifest. A move takes only the tag
- * from the source, as deleting the tag would, because other tags may need the rest. */
+ * from the source, as deleting the tag would, because other tags may need the rest.
+ *
+ * The plan grows as it is read. oci_copy sets up the named file, and the engine calls each item's `follow`
+ * with that file's bytes:
+ *
+ *   tag_follow → manifest_follow → its parts, and companions_add → referrers_follow → manifest_follow … */
 #include <string.h>
 
 #include "pantera/base/json.h"
@@ -80,6 +85,7 @@ static const json_t *entries_read(struct arena *a, const char *text)
     return parts.members.json ? parts.members.json : parts.layers.json;
 }
 
+/* True if the manifest `whole` has every signature that the manifest `part` has. Both are JSON texts. */
 static bool signatures_include(const char *whole, const char *part)
 {
     struct arena a;

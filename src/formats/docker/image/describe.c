@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Turns manifests and configurations into what people want to know about an image: platforms, sizes, layers,
- * labels, and the artifacts that refer to it (OCI image specification 1.1). Nothing here validates. Pure. */
+ * labels, and the artifacts that refer to it (OCI image specification 1.1). Nothing here validates. Pure.
+ *
+ * It reads no file itself. file_get marks a file that is not loaded yet as needed, and the description goes
+ * on without it. images_describe then returns NULL, and load.c calls it again after loading those files. */
 #include <string.h>
 
 #include "pantera/base/budget.h"

@@ -14,13 +14,14 @@
 struct finding {
     struct request_task task;
     struct work work;
-    struct arena loaded; /* `loaded` holds `text` */
+    struct arena loaded; /* holds `text`, the index that is being searched */
     const char *image, *folder, *digest, *text;
     unsigned digest_kind; /* of the names in `folder` */
     size_t size;
     struct oci_digest *indexes;
     size_t count, next;
-    bool is_attachment, found;
+    bool is_attachment; /* the manifest is a signature or the like */
+    bool found;         /* indexes[next - 1] lists it */
     format_whole_cb *done;
 };
 

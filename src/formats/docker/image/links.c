@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads the links between images and their SBOMs from one manifest (pantera/format/inventory.h):
  *
- *     index -> platform -> attachment (a referrer, cosign's tag, or buildx's member of the index) -> layer */
+ *     index -> platform -> attachment (a referrer, cosign's tag, or buildx's member of the index) -> layer
+ *
+ * A link is [whole, part, is_platform], with the paths of two files. image_links_read also notes the
+ * manifest's kind, its blobs, and two kinds of layers: *foreign* ones, which clients may fetch from
+ * elsewhere, and *doubtful* ones, which would make an attachment runnable if they are archives. */
 #include <string.h>
 #include <unistd.h>
 
@@ -78,6 +82,7 @@ static void foreign_layers_list(struct file_inventory *v, const char *image, str
     }
 }
 
+/* "" stands for a layer whose bytes cannot settle the doubt, or for a manifest that cannot be read. */
 static void doubtful_layers_list(struct file_inventory *v, const char *image, const char *text)
 {
     struct oci_manifest m;

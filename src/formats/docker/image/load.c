@@ -22,9 +22,9 @@ struct loading {
     struct request_task task;
     struct work work;
     struct image_files f;
-    json_t *images;
-    void *next; /* iterator of f.files */
-    unsigned running, loads;
+    json_t *images;          /* the result; NULL while DESCRIBE needs more files */
+    void *next;              /* iterator of f.files */
+    unsigned running, loads; /* under way, and begun in total */
     size_t loaded_bytes;
     format_images_cb *done;
     void *arg;
@@ -78,9 +78,9 @@ static int newest_first(const void *left, const void *right)
 {
     const struct stored *a = left, *b = right;
 
-    return a->modified_ms == b->modified_ms  ? strcmp(a->path, b->path)
-           : a->modified_ms < b->modified_ms ? 1
-                                             : -1;
+    if (a->modified_ms != b->modified_ms)
+        return a->modified_ms < b->modified_ms ? 1 : -1;
+    return strcmp(a->path, b->path);
 }
 
 /* Makes one entry for each digest. `only`: the digest that was asked for, or NULL. */
@@ -122,7 +122,7 @@ static void entries_list(struct loading *l, const struct repo *repo, const char 
         stored_add(l, repo, &all, manifest_path(a, l->f.name, &digest), NULL);
     else if (oci_tag_valid(reference))
         stored_add(l, repo, &all, tag_path(a, l->f.name, reference), reference);
-    const char *only = !reference ? NULL : all.count ? all.list->digest : reference;
+    const char *only = reference && all.count ? all.list->digest : reference;
     folder_add(l, repo, &all, true);
     entries_make(&l->f, &all, only);
 }

@@ -3,7 +3,9 @@
  * plan counts, because a referrer can be an image too. A manifest passes if it is signed, if it is a member
  * of a signed index, or if it is an attachment that no runtime can run.
  *
- *   LIST (pool) → VERIFY each signature (pool) → JUDGE (pool) → check each doubtful LAYER → done */
+ *   LIST (pool) → VERIFY each signature (pool) → JUDGE (pool) → check each doubtful LAYER → done
+ *
+ * A layer of an unsigned attachment is *doubtful* if a runtime could run it, were it an archive. */
 #include "src/formats/docker/image/signatures.h"
 
 #include <string.h>
@@ -24,8 +26,8 @@ struct manifest {
     const char *digest;
     const char *subject; /* the digest that its tag or its own text attaches it to; or "" */
     const json_t *json;
-    enum cosign_verdict verdict; /* the best of those about it */
-    bool is_approved;
+    enum cosign_verdict verdict; /* the best verdict on any of its signatures */
+    bool is_approved;            /* it is trusted, or is a member of an approved index */
 };
 
 struct signature {

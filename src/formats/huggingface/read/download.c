@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Answers HEAD and GET for one file of a commit. */
+/* Answers HEAD and GET for one file of a commit.
+ *
+ *   hub_find_commit (lookup.c) → on_commit_found looks the path up in the snapshot → entry_send
+ *
+ * entry_send leaves the download to registry_file. Only a HEAD for a file that a proxy has not cached is
+ * answered from the snapshot alone. */
 #include "pantera/base/text.h"
 #include "pantera/reply/explain.h"
 #include "src/formats/huggingface/history.h"
@@ -17,7 +22,8 @@ static struct digest_values entry_digests(const struct snapshot_entry *file)
     return digests;
 }
 
-/* The client waits only ten seconds for a HEAD, and also sends it for files that it has already. */
+/* True if a HEAD can be answered without fetching the file. The client waits only ten seconds for a HEAD, and
+ * also sends it for files that it has already. */
 static bool snapshot_answers(const struct hub_found *found, const char *stored_path,
                              const struct digest_values *digests)
 {

@@ -1,6 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists the commits of a revision without those that the policy refuses, and the branches and tags of a
- * model. */
+/* Makes three documents from a model's history, which is upstream's list or that of a hosted model:
+ *
+ *   commits   hub_commits lists the commits of a revision, without those that the policy refuses.
+ *   allowed   hub_allowed_document names the commit that stands in for a refused head (lookup.c).
+ *   refs      hub_refs lists the branches and tags.
+ *
+ * For "allowed", a proxy fetches only the first page of commits. all_commits_request asks for the complete
+ * list if that page has no allowed commit. allowed_compose then takes the newest allowed one. */
 #include <string.h>
 
 #include "pantera/base/clock.h"
@@ -65,7 +71,7 @@ static enum err log_read(struct commit_log *log, const struct document_request *
     log->arena = q->arena;
     log->policy = s->policy;
     log->commits = json_in(q->arena, json_array());
-    if (s->proxied)
+    if (s->proxied) /* The only part is the complete list from all_commits_request. */
         return hub_pages_read(s->part_count ? s->parts : s, upstream_commit_add, log, why);
     enum err e = history_read(&h, q->arena, s->data, s->size, why);
     for (const struct hub_commit **at = history_log(&h, history_resolve(&h, hub_document_revision(q))); *at;
@@ -121,7 +127,8 @@ void hub_commits(struct hub_call *call, const struct repo *repo)
     hub_find_model(call, repo, commits_send);
 }
 
-/* The commit that creates a model has no content. A refusal tells users more than an empty snapshot. */
+/* Writes the id of the newest allowed commit before the head, or nothing. The commit that creates a model
+ * does not count, because it has no content, and a refusal tells users more than an empty snapshot. */
 static enum err allowed_compose(const struct document_request *q, const struct document_source *sources,
                                 unsigned count, struct buf *ret, struct document_answer *answer,
                                 struct why *why)
@@ -139,10 +146,11 @@ static const struct document_kind all_commits_kind = { .name = "huggingface-all-
                                                        .limit = RELEASES_LIMIT };
 DOCUMENT_NAMED(all_commits_kind);
 
-/* Each page costs a request of the hub's quota, so the others are read only if the first has no allowed
- * commit. */
-static unsigned all_commits_name(const struct document_source *s, const struct document *d, struct arena *a,
-                                 struct document *ret, unsigned room)
+/* document_kind.parts: returns 1 with the complete list in *ret, or 0 if `s` is enough. Each page costs a
+ * request of the hub's quota. The two lists are cached apart: the first page below @newest-commits, and the
+ * complete list below @commits, where hub_commits has it too. */
+static unsigned all_commits_request(const struct document_source *s, const struct document *d,
+                                    struct arena *a, struct document *ret, unsigned room)
 {
     struct commit_log log = { .arena = a,
                               .policy = s->policy,
@@ -162,8 +170,8 @@ static unsigned all_commits_name(const struct document_source *s, const struct d
 
 struct document hub_allowed_document(struct arena *a, const struct hub_model *model, const char *head)
 {
-    static const struct document_kind kind = { HUB_DOCUMENT("huggingface-allowed"), .parts = all_commits_name,
-                                               .compose = allowed_compose };
+    static const struct document_kind kind = { HUB_DOCUMENT("huggingface-allowed"),
+                                               .parts = all_commits_request, .compose = allowed_compose };
     struct document d = commits_document(a, &kind, model, head);
 
     d.path = text_replace(a, d.path, "/@commits/", "/@newest-commits/");

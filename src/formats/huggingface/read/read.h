@@ -50,7 +50,7 @@ extern const struct document_kind hub_revision_kind;
 
 /* --- log.c --- */
 
-/* This document is the id of the newest commit up to `head` that the policy allows. */
+/* This document is the id of the newest commit before `head` that the policy allows. It can be empty. */
 struct document hub_allowed_document(struct arena *a, const struct hub_model *model, const char *head);
 
 /* --- stored.c: format.stored_judge --- */

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Names and reads upstream's documents, and finds the commit for which a revision stands. */
+/* Names and reads upstream's documents, and finds the commit for which a revision stands.
+ *
+ * hub_document and the two readers serve the whole folder. hub_revision_kind, at the end, reduces a member's
+ * answer to the facts that lookup.c needs. Its `content` tells the registry which files belong to the commit,
+ * for when a proxy must fall back to an earlier copy of a branch (document_kind.content). */
 #include <ctype.h>
 #include <string.h>
 

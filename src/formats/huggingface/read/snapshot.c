@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Composes the snapshot of a commit from upstream's tree, or from the history of a hosted model. */
+/* Composes the snapshot of a commit from upstream's tree, or from the history of a hosted model.
+ *
+ * The source is upstream's description of the commit, and tree_request adds the list of its files as a part.
+ * snapshot_compose collects the entries, sorts them, and writes the text that snapshot.h describes. */
 #include "src/formats/huggingface/read/snapshot.h"
 
 #include <stdlib.h>
@@ -20,7 +23,7 @@ struct snapshot_builder {
     struct snapshot_entry *entries;
     unsigned count;
     size_t upstream_items, upstream_files; /* These also count what is left out. */
-    bool is_masked;
+    bool is_masked;                        /* upstream has hidden a digest */
 };
 
 /* Clients expect an id for each entry. Where no git object exists, a digest of the same length stands in. */
@@ -81,8 +84,9 @@ static const struct document_kind upstream_tree_kind = { .name = "huggingface-up
                                                          .limit = MIB(64) };
 DOCUMENT_NAMED(upstream_tree_kind);
 
-static unsigned tree_name(const struct document_source *s, const struct document *d, struct arena *a,
-                          struct document *ret, unsigned room)
+/* document_kind.parts: returns the number of parts, which is 0 for a hosted model. */
+static unsigned tree_request(const struct document_source *s, const struct document *d, struct arena *a,
+                             struct document *ret, unsigned room)
 {
     const char *commit = path_file_name(d->path);
     const struct hub_model model = { .package = d->package,
@@ -115,8 +119,7 @@ static void upstream_file_add(const json_t *item, void *builder)
     if (hub_path_valid(file.path) && file.size >= 0 && hub_is_git_id(file.git_id) &&
         (!json_is_object(lfs) || hub_is_sha256(file.sha256)))
         entry_add(b, file);
-    else if (*file.sha256 ==
-             '*') /* The hub masks the digests of a gated model that the token does not open. */
+    else if (*file.sha256 == '*') /* The hub masks a gated model's digests if the token lacks access. */
         b->is_masked = true;
     else
         json_object_set_new(b->facts, SNAPSHOT_UNSERVED, json_string(file.path));
@@ -196,5 +199,5 @@ static enum err snapshot_compose(const struct document_request *q, const struct 
     return buf_err(ret);
 }
 
-const struct document_kind snapshot_kind = { HUB_DOCUMENT("huggingface-snapshot"), .parts = tree_name,
+const struct document_kind snapshot_kind = { HUB_DOCUMENT("huggingface-snapshot"), .parts = tree_request,
                                              .compose = snapshot_compose };

@@ -1,5 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Takes the request for a commit through the steps of the packages engine, and answers it. */
+/* Takes the request for a commit through the steps of the packages engine, and answers it.
+ *
+ *   hub_commit_post   finds the head that the group shows for a model that is new here (first_commit.c)
+ *   commit_prepare    writes the model's first commit, if a pull request needs one
+ *   commit_begin      copies what the later steps need from the request
+ *   commit_inspect    reads the body, in the sandbox (commit_body.c)
+ *   commit_compare    applies refuse_files, and finds the uploaded LFS files
+ *   commit_document   adds the commit to the history (commit_apply.c)
+ *   commit_answer     replies, or commit_fail does */
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "src/formats/huggingface/write/write.h"
@@ -80,6 +88,7 @@ static enum err commit_compare(struct upload *u, struct worker *w, const struct 
         if (e == OK && edit->kind == EDIT_LFS)
             e = lfs_file_find(u, w->registry, repo, edit, why);
     }
+    /* This function can run again, but the deletions must be added only once. */
     if (!draft->has_expired_files)
         lfs_expire(u, w, repo);
     draft->has_expired_files = true;

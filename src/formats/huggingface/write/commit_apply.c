@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Puts a commit on top of its branch. The commit gets the files of its parent as links to the same bytes.
- * All of this runs on a pool thread, and again with the new parent if another commit came first. */
+ * All of this runs on a pool thread, and again with the new parent if another commit came first.
+ *
+ * commit_apply finds the parent, and ends early if the edits change nothing. Otherwise it adds the commit,
+ * its record (history.h), the edited files and the inherited ones, and opens a pull request if asked to. */
 #include <string.h>
 
 #include "pantera/base/json.h"
@@ -11,11 +14,12 @@ struct attempt {
     struct commit_draft *draft;
     struct history *history;
     struct hub_commit *parent, *commit; /* The first commit of a model has no parent. */
-    json_t *inherited; /* This maps the paths of the parent's files that stay to their numbers. */
+    json_t *inherited;                  /* {path: index in the parent's files}, for the files that stay */
 };
 
 /* --- the parent --- */
 
+/* True if the client has named no parent, or this one, or the foreign head for which it stands in. */
 static bool parent_is_expected(const struct attempt *t)
 {
     const char *id = t->parent ? t->parent->release.version : "";

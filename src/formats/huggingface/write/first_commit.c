@@ -3,7 +3,10 @@
  *
  * That commit would hide the model of another member of the group, so it waits for a write that needs it.
  * Meanwhile the client sees the other member's head, and may name it as a parent or as the start of a branch.
- * The first commit stands in for that head in writes. It has its own id, because clients cache by id. */
+ * The first commit stands in for that head in writes. It has its own id, because clients cache by id.
+ *
+ * Handlers call foreign_head_find, and then first_commit_ensure if they need a commit to start from. Either
+ * can wait for a callback, and then continues with call->resume. */
 #include <string.h>
 
 #include "pantera/base/json.h"

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Imports single files at MODEL/COMMIT/PATH. A commit keeps its id, so pinned revisions go on working. */
+/* Imports single files at MODEL/COMMIT/PATH. A commit keeps its id, so pinned revisions go on working.
+ *
+ * Each file joins its commit, and the first one creates the commit with the mark "imported". Only such
+ * commits accept more files. The commit's record (history.h) can arrive at any time, and supplies the branch,
+ * message, author and date. */
 #include <string.h>
 
 #include "pantera/base/json.h"
@@ -78,7 +82,7 @@ static enum err import_apply(struct history *h, struct upload *u, struct why *wh
     }
     for (unsigned i = 0; i < commit->release.file_count; i++)
         if (strcmp(commit->release.files[i].path, imported->files->path) == 0)
-            return ERR_AGAIN;
+            return ERR_AGAIN; /* The commit has this file, so the history stays as it is. */
     if (!json_flag_at(commit->entry, "imported"))
         return fail(why, ERR_CONFLICT, "the commit %.40s is already complete, and commits are immutable",
                     imported->version);

@@ -1,6 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Adds this server's advisories and malware blocks, and those of further upstreams, to both kinds of
- * responses to `npm audit`. Pure. */
+ * responses to `npm audit`. Pure.
+ *
+ *   bulk   The client sends {name: [versions]}, and gets {name: [advisory]}.
+ *   tree   The client sends its dependency tree, and gets a report with advisories, actions and counts.
+ *
+ * A *finding* is one of our advisories or blocks. `theirs` is the range that upstream already reports for it,
+ * or NULL, and a finding is added only for installed versions outside of that range. */
 #include <string.h>
 
 #include "pantera/base/json.h"
