@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `pantera affected`: where versions are stored, who has downloaded them, what contains them, and where
- * they run. */
+ * they run.
+ *
+ * The response has one list for each of these questions (`lists`), and all lists share the same page number.
+ * affected_fetch joins the pages. For a long list, the server can send a *summary* by account, which is then
+ * shown instead of the items. answer_print prints the verdict, and then each list as a table. */
 #include <string.h>
 
 #include "pantera/base/json.h"
@@ -80,7 +84,7 @@ static json_t *affected_fetch(struct cli *cli, const char *route, json_t *body, 
     return answer;
 }
 
-/* Names the lines that the server does not understand, too. */
+/* Asks about all packages of --from, and prints the lines that the server does not understand. */
 static json_t *list_fetch(struct cli *cli, struct package_list *list, int *ret_exit)
 {
     *ret_exit = package_list_read(cli, list);

@@ -3,7 +3,10 @@
  * version. Each package is one commit, so the command can be repeated after any interruption.
  *
  * A promotion first tries every package in a dry run, which also tells what each one needs from the source.
- * It then promotes those needs first, so the target never offers a version that cannot be built. */
+ * It then promotes those needs first, so the target never offers a version that cannot be built.
+ *
+ * The *members* are the packages that match the pattern and have the version. A *promotion* is a copy or a
+ * move, and `order` is its request. */
 #include "src/cli/release.h"
 
 #include <string.h>
@@ -22,8 +25,8 @@ struct release_command {
     json_t *members; /* {package: its row for the output} */
     /* Only for a promotion: */
     const json_t *order; /* the request for any of the members */
-    json_t *needs;       /* {package: the answer's `left_behind`}, of those that still wait */
-    json_t *managed;     /* {package: the answer's `managed_left_behind`} */
+    json_t *needs;       /* {member that is not promoted yet: what it needs, as in `left_behind`} */
+    json_t *managed;     /* {member: the modules that it manages as a BOM, as in `managed_left_behind`} */
     json_t *promoted;    /* the rows, in the order of promotion */
 };
 

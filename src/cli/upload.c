@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `pantera file upload`: works out where each file goes, and then uploads one after the other. Nothing is
- * uploaded unless the whole command line has exactly one meaning. */
+ * uploaded unless the whole command line has exactly one meaning.
+ *
+ * The last argument can be the target or one more file to upload, and last_word_read decides which. plan_make
+ * then lists every file with its path in the repository, and file_upload sends each. */
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>

@@ -3,7 +3,10 @@
  * print it, or lines of the form "IMAGE [NAME [ID]]". The agent reads a list because a runtime's socket would
  * give it root.
  *
- * A list that may be incomplete is rejected, because the server would stop protecting what it lacks. */
+ * A list that may be incomplete is rejected, because the server would stop protecting what it lacks.
+ *
+ * Lines after a header go to row_read, which finds the cells by the header's positions. Without a header,
+ * they go to words_read. */
 #include <string.h>
 
 #include "agent.h"
@@ -194,7 +197,7 @@ enum err container_list_collect(struct arena *a, const char *text, struct invent
 {
     struct columns columns = { NO_COLUMN, NO_COLUMN, NO_COLUMN, NO_COLUMN };
     char *rest = arena_strdup(a, text), *line;
-    bool is_doubtful = true;
+    bool is_doubtful = true; /* until one line clearly names an image */
     struct why reason;
 
     if (!text[strspn(text, BLANKS "\n")])

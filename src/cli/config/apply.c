@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sends the writes of one step of the plan. If the command is interrupted between two requests, its next run
- * plans the remaining changes. */
+ * plans the remaining changes.
+ *
+ * A step has up to three requests (config_writes_of), and may then set or remove the object's *mark*, which
+ * names the source that manages it (ownership.c). An *own storage* belongs to a single repository. */
 #include "pantera/base/text.h"
 #include "src/cli/config/config.h"
 

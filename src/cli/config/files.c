@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds the files of a configuration, and the objects in them. */
+/* Finds the files of a configuration, and the objects in them.
+ *
+ *   config_read → path_read → file_read → document_read → section_read → object_read
+ *
+ * object_read finds the same object on the server, and has values.c turn the file's nodes into the wanted
+ * value. Errors are collected in run->mistakes, and reading goes on. The *source* is the name of this set of
+ * files (ownership.c): --source, the key `source`, or else the name of the first path. */
 #include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Refuses plans that the server would accept but that are harmful, such as one that deletes a needed object
- * or takes the caller's own access away. */
+ * or takes the caller's own access away.
+ *
+ *   creation_guard    new objects that contradict each other, if the judge sees only one at a time
+ *   deletions_guard   objects that refer to one that --prune would delete
+ *   access_guard      replays the steps on the caller's roles, and finds those that lose a permission */
 #include <string.h>
 
 #include "pantera/auth/loss.h"

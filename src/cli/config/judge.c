@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds out whether the planned changes would be accepted, without writing anything. The "judge" is the way
  * of asking: a plan that the server tries as a whole, a dry run for each object, or the offline checks of
- * `validate`. */
+ * `validate`.
+ *
+ * Each object gets the answer as its `verdict`, with an HTTP status. plan.c reads those verdicts. */
 #include <string.h>
 
 #include "pantera/api/offline.h"
@@ -138,6 +140,8 @@ static void verdict_take(struct config_run *run, struct config_item *o, const js
         receiver_check(run, o);
 }
 
+/* Sends the requests of all objects as one plan. Returns those that the server has accepted, in the order in
+ * which they must be written. */
 static struct config_items plan_evaluate(struct config_run *run, struct config_items objects)
 {
     struct config_items sent = { 0 }, accepted = { 0 };

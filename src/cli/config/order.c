@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sorts the changes of a configuration by their dependencies: a storage comes before its repository, and a
- * member before its group. The objects that an object refers to are its targets. */
+ * member before its group. The objects that an object refers to are its targets.
+ *
+ * config_targets finds the targets by the `links` of the object's kind. config_order sorts by kind, and
+ * within a kind by a depth-first search. config_reorder later applies the order that the server has found. */
 #include <string.h>
 
 #include "pantera/base/strbuf.h"
@@ -81,6 +84,7 @@ struct ordering {
     struct config_items trail, result; /* trail: the path of the depth-first search, which reveals cycles */
 };
 
+/* True if `o` is already on the trail. The cycle is then reported as a mistake. */
 static bool cycle_report(struct ordering *order, struct config_item *o)
 {
     struct strbuf names = strbuf_in(order->run->arena);

@@ -1,7 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keeps several sets of configuration files ("sources") from changing each other's objects. The server marks
  * each object with the source that manages it. This file decides when a mark changes, which objects --prune
- * deletes, and which changes need --take-over. */
+ * deletes, and which changes need --take-over.
+ *
+ * To *adopt* an object gives it this source's mark, and to *release* it removes the mark. An object with
+ * another source's mark is *foreign*. A *leaver* has this source's mark, but is no longer in the files.
+ * Without --adopt, --prune deletes a leaver only if its mark has the flag "made": the source has created the
+ * object, or an earlier --adopt has claimed it. */
 #include <string.h>
 
 #include "src/cli/config/config.h"

@@ -1,6 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decides for each object whether it is created, updated, deleted or left alone, and reports the changes that
- * would be refused (judge.c). Writes nothing. */
+ * would be refused (judge.c). Writes nothing.
+ *
+ * config_plan takes these steps:
+ *
+ *   1. It plans for the objects that have left the files (ownership.c), and sorts all objects (order.c).
+ *   2. change_propose compares each object's wanted and current value.
+ *   3. The judge checks the proposed changes. It names one mistake for each object, so refusals_report
+ *      removes the key at fault (the *culprit*). The judge is asked again until nothing new shows up.
+ *   4. change_settle drops the changes that were only of spelling, and lists the differences of the others.
+ *   5. The guards reject what is harmful (ownership.c, guards.c). */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Makes the JSON Schemas of the document from the server's OpenAPI document and its types of repositories. */
+/* Makes the JSON Schemas of the document from the server's OpenAPI document and its types of repositories.
+ *
+ * config_schema gives the schema of one object, by which values.c types its scalars and rejects unknown keys.
+ * Results are cached in run->schemas. config_document_schema joins all of them for editors. Offline, both
+ * take their input from this program instead of a server. */
 #include <string.h>
 
 #include "pantera/api/offline.h"

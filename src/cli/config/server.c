@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the server's objects, and makes the requests that change them. */
+/* Reads the server's objects, and makes the requests that change them.
+ *
+ * Objects are read in two steps: config_list sets `listed` for all objects of a kind, and config_fetch sets
+ * `current` for one. Where a function has `tolerated`, that is an HTTP status which is not an error, or 0. */
 #include <string.h>
 
 #include "pantera/base/strbuf.h"

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Turns the nodes of a file into values. The schema decides the type of a scalar, so that `no`, `1.10` and
  * `007` stay texts where a text belongs. The server judges what the values mean. No message here quotes a
- * value. */
+ * value.
+ *
+ * config_understand turns o->written into o->wanted. value_read walks down the nodes, together with their
+ * schema and the server's present value. A value with a mistake is reported and left out. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -136,6 +139,9 @@ static json_t *unknown_url_read(struct config_item *o, struct value_place at, co
     return json_string("https://unknown.invalid");
 }
 
+/* Expands the references in a scalar, and gives it its type. Most branches deal with a reference that has no
+ * value here (ERR_NOT_FOUND), which a preview, an offline check and --keep-secrets tolerate in different
+ * ways. */
 static json_t *scalar_read(struct config_run *run, struct config_item *o, struct value_place at)
 {
     const char *written = json_string_value(at.node), *text = "";

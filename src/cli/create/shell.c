@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Each command writes into a file in memory, so that none of them waits for a reader. */
+/* Runs shell commands side by side, with a time limit (shell.h). Each command writes into a file in memory,
+ * so that none of them waits for a reader. */
 #include "src/cli/create/shell.h"
 
 #include <fcntl.h>

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads a module from git. The go command runs `git archive` in a bare clone of its own, where it turns off
  * export-ignore and export-subst. Other attributes, such as eol and ident, do change the files. So this file
- * runs the same command in a temporary bare repository that borrows the objects of the user's. */
+ * runs the same command in a temporary bare repository that borrows the objects of the user's.
+ *
+ * git_source_open finds the commit and the module's folder (module_find), and writes the archive
+ * (archive_make). git_walk later reads the module's files from that archive. */
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
@@ -140,6 +143,7 @@ static enum err module_find(struct git_source *g, const char *version, const cha
     enum err e = go_version_facts(a, g->source.version, &facts, why);
     if (e != OK)
         return e;
+    /* Without a slash, `version` is not a whole tag, so the working folder gives the tag's prefix. */
     if (g->source.version == version)
         g->subfolder = tag_prefix(a, here, facts.major);
     else

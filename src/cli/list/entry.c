@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads one package with its versions, such as "- `pad` (1.0.1, 1.0.2)" or "pad,= 1.0.1 || = 1.0.2". A word
- * that it does not understand is an error, because "before 1.2" must not be read as "1.2". */
+ * that it does not understand is an error, because "before 1.2" must not be read as "1.2".
+ *
+ * list_entry_read removes the decoration, finds the end of the name, and reads the rest with versions_read. A
+ * range is passed on as it is written, and single versions are joined with "||". Text that could have two
+ * meanings is rejected. */
 #include <ctype.h>
 #include <fnmatch.h>
 #include <string.h>

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Goes through the lines of a list. A line with titles, such as "Package;Version", gives the separator and
- * the columns of the lines below it. Any other line is one package with its versions. */
+ * the columns of the lines below it. Any other line is one package with its versions.
+ *
+ * lines_read sorts each line, and entry.c reads the package in it. A *problem* is a line that cannot be read.
+ * An *ambiguity* is a problem that also casts doubt on the other lines, such as a heading "Patched". *Fixes*
+ * are the cells with versions that are not affected. */
 #include <ctype.h>
 #include <fnmatch.h>
 #include <string.h>
@@ -34,11 +38,11 @@ struct row {
 };
 
 struct header {
-    char separator; /* 0: there is no table */
-    int positions[COLUMNS], count;
-    bool has_more_versions; /* in a column that is not read */
-    uint64_t fix_columns;   /* a bit for each column with versions that are not affected */
-    bool says_affected;     /* in the title of the versions */
+    char separator;                /* 0: there is no table */
+    int positions[COLUMNS], count; /* the cell of each column, or NO_COLUMN; the number of cells */
+    bool has_more_versions;        /* in a column that is not read */
+    uint64_t fix_columns;          /* a bit for each column with versions that are not affected */
+    bool says_affected;            /* in the title of the versions */
 };
 
 /* --- cells --- */

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads the repositories and the content of Artifactory. Its free editions refuse most of the configuration,
- * so only the list of repositories and the files are required. */
+ * so only the list of repositories and the files are required.
+ *
+ * artifactory_plan translates each repository, and artifactory_access.c the accounts. Files are listed by one
+ * AQL query, or folder by folder if the server refuses that. `old` is a repository's configuration there, or
+ * NULL if it cannot be read. */
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -85,13 +89,18 @@ static const char *upstream_of(struct arena *a, const json_t *entry, const json_
     return plan_index_url(a, entry, url);
 }
 
+static enum entry_kind entry_kind_of(const char *type)
+{
+    if (strcasecmp(type, "virtual") == 0)
+        return ENTRY_GROUP;
+    return strcasecmp(type, "remote") == 0 ? ENTRY_PROXY : ENTRY_HOSTED;
+}
+
 static void repository_plan(struct migration *m, const json_t *listed)
 {
     struct arena *a = &m->cli->arena;
     const char *from = json_get_text(listed, "key"), *type = json_get_text(listed, "type");
-    enum entry_kind kind = strcasecmp(type, "virtual") == 0  ? ENTRY_GROUP
-                           : strcasecmp(type, "remote") == 0 ? ENTRY_PROXY
-                                                             : ENTRY_HOSTED;
+    enum entry_kind kind = entry_kind_of(type);
 
     const json_t *old =
         old_try(m, a, arena_printf(a, "/api/repositories/%s", percent_encode(a, from, false)));

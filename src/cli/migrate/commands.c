@@ -274,9 +274,9 @@ int cli_migrate_run(struct cli *cli, int argc, char **argv)
     }
     im->failed += m.failed;
     import_summary(im);
-    int code = im->stop == CLI_UNAVAILABLE || im->stop == CLI_SIGN_IN ? im->stop
-               : im->failed                                           ? CLI_FAILED
-                                                                      : CLI_OK;
+    int code = im->failed ? CLI_FAILED : CLI_OK;
+    if (im->stop == CLI_UNAVAILABLE || im->stop == CLI_SIGN_IN)
+        code = im->stop;
     import_free(im);
     return code;
 }

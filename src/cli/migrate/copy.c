@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Copies one repository: lists both sides, and hands what is missing or differs to the import. */
+/* Copies one repository: lists both sides, and hands what is missing or differs to the import.
+ *
+ * Images are copied one by one (images.c). For other formats, files_copy makes three passes: the files, the
+ * documents that have more than the files tell (npm's tags, Maven's plugin prefixes), and the properties.
+ * *Here* means in Pantera. A difference that the plan *accepts* is not copied. */
 #include <string.h>
 
 #include "pantera/base/text.h"

@@ -1,6 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `pantera export REPOSITORY DIR`: writes the files of a repository so that `pantera import` and other
- * registries' tools can read them. */
+ * registries' tools can read them.
+ *
+ * This file chooses what to write, and export_file.c writes it. Images become one OCI layout for each name.
+ * Other files keep their stored paths, except for Debian packages, which go below their suite and component.
+ * npm's documents, and a cache's lists of Maven plugins, are added because the files alone lack those facts.
+ * `here` is the repository's inventory. */
 #include "src/cli/migrate/export.h"
 
 #include <stdlib.h>

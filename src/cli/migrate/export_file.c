@@ -1,6 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Writes one file of an export, and lists it. A file gets its name only when it has the right digest, and a
- * second run keeps the files that are right. */
+ * second run keeps the files that are right.
+ *
+ *   export_since_read     reads the list of --since, and marks its entries as "earlier" (export_list.h)
+ *   export_folder_claim   reads the list that an earlier run left in this folder, as `previous`
+ *   file_export           checks that the policy allows the file and upstream still has it, and writes it
+ *   export_list_write     deals with the files of `previous` that are no longer exported, and writes the
+ *   list */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

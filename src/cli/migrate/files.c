@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which files of each format are copied, and which files a repository here has already. */
+/* Which files of each format are copied, and which files a repository here has already.
+ *
+ * files_sort divides an old server's files into those that are copied, those that Pantera generates itself,
+ * and those that it cannot store. The *inventory* is the list of a repository's files in Pantera, read
+ * through the management API. inventory_find looks up an old server's file in it. */
 #include <fnmatch.h>
 #include <string.h>
 

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the repositories and the content of Nexus Repository 3. */
+/* Reads the repositories and the content of Nexus Repository 3.
+ *
+ * nexus_plan translates each repository, and nexus_access.c the accounts. `old` is a repository's
+ * configuration in Nexus. Its files are listed as *assets*, and the names of images as *components*. */
 #include <string.h>
 #include <strings.h>
 
@@ -69,15 +72,20 @@ static void cleanup_plan(struct migration *m, const json_t *old, const json_t *p
         json_object_set(json_object_get(entry, "repo"), "retention", rules);
 }
 
+static const char *write_policy_word(const char *nexus_policy)
+{
+    if (strcasecmp(nexus_policy, "ALLOW") == 0)
+        return "allow";
+    return strcasecmp(nexus_policy, "DENY") == 0 ? "never" : "once";
+}
+
 static void hosted_plan(const json_t *old, json_t *config)
 {
     const json_t *storage = json_object_get(old, "storage");
     const char *policy = json_get_text(storage, "writePolicy");
     const char *versions = json_get_text(json_object_get(old, "maven"), "versionPolicy");
     const char *suite = json_get_text(json_object_get(old, "apt"), "distribution");
-    const char *word = strcasecmp(policy, "ALLOW") == 0  ? "allow"
-                       : strcasecmp(policy, "DENY") == 0 ? "never"
-                                                         : "once";
+    const char *word = write_policy_word(policy);
 
     json_object_set_new(config, "write_policy", json_string(word));
     if (strcmp(word, "once") == 0 && json_is_true(json_object_get(storage, "latestPolicy")))
@@ -135,13 +143,18 @@ static const char *restriction_of(const json_t *old)
     return NULL;
 }
 
+static enum entry_kind entry_kind_of(const char *type)
+{
+    if (strcmp(type, "group") == 0)
+        return ENTRY_GROUP;
+    return strcmp(type, "proxy") == 0 ? ENTRY_PROXY : ENTRY_HOSTED;
+}
+
 static void repository_plan(struct migration *m, const json_t *old, const json_t *policies)
 {
     const char *from = json_get_text(old, "name"), *type = json_get_text(old, "type");
     const json_t *group = json_object_get(old, "group"), *docker = json_object_get(old, "docker");
-    enum entry_kind kind = strcmp(type, "group") == 0   ? ENTRY_GROUP
-                           : strcmp(type, "proxy") == 0 ? ENTRY_PROXY
-                                                        : ENTRY_HOSTED;
+    enum entry_kind kind = entry_kind_of(type);
 
     if (restriction_of(old) && entry_chosen(m, from)) {
         plan_leave(m, "repository", from, "%s", restriction_of(old));

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Translates the users, roles, privileges and selectors of Nexus. Its actions are finer than ours, so a
- * role gets one of our rights only if it has every action that the right includes. */
+ * role gets one of our rights only if it has every action that the right includes.
+ *
+ * For each role, role_add collects the actions of its privileges and nested roles, by repository and path
+ * pattern. part_grant then turns each set of actions into our permissions. */
 #include <regex.h>
 #include <string.h>
 #include <strings.h>
@@ -88,7 +91,7 @@ static const char *format_there(const json_t *entry)
     return format ? format->clients->nexus : NULL;
 }
 
-static bool names(const json_t *privilege, const char *key, const char *value)
+static bool privilege_covers(const json_t *privilege, const char *key, const char *value)
 {
     return strcmp(json_get_text(privilege, key), "*") == 0 ||
            strcmp(json_get_text(privilege, key), value) == 0;
@@ -112,7 +115,8 @@ static void content_add(struct access *x, struct rights *r, const json_t *privil
         const char *from = json_get_text(entry, "from"), *type = entry_type(entry),
                    *format = format_there(entry);
         format = format ? format : arena_strndup(x->arena, type, strcspn(type, "-"));
-        if (!names(privilege, "repository", from) || !names(privilege, "format", format))
+        if (!privilege_covers(privilege, "repository", from) ||
+            !privilege_covers(privilege, "format", format))
             continue;
         const json_t *patterns = expression ? selector_patterns(x->arena, expression, format)
                                             : json_in(x->arena, json_pack("[s]", ""));

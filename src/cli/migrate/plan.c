@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Builds the plan from what an old server's reader finds. Rights always name single repositories of the plan:
- * a wildcard of the old server would also cover repositories that exist only here. */
+ * a wildcard of the old server would also cover repositories that exist only here.
+ *
+ * plan_translate makes an empty plan, and runs the reader of the old server, which fills it through the other
+ * plan_* functions. It then records in `as_read` what was found, so that `verify` can notice later changes.
+ * migrate.h describes the plan and each function. */
 #include <fnmatch.h>
 #include <stdarg.h>
 #include <string.h>
@@ -185,7 +189,8 @@ json_t *plan_repository(struct migration *m, const char *from, const char *forei
     const struct format *format = migrated_format(foreign_format);
     struct arena *a = &m->cli->arena;
     const char *type = format ? arena_printf(a, "%s%s", format->name, suffixes[kind]) : NULL;
-    const char *name = *from ? from : cli_option(m->cli, "into") ? cli_option(m->cli, "into") : "images";
+    const char *into = cli_option(m->cli, "into") ? cli_option(m->cli, "into") : "images";
+    const char *name = *from ? from : into; /* A plain registry has no name. */
 
     (void)as_read(m, "repository", from);
     if (!entry_chosen(m, from))

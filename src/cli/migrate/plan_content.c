@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The part of the plan that depends on the old server's files. */
+/* Adds to the plan what depends on the old server's files:
+ *
+ *   - the number and size of each repository's files, and those that cannot be copied;
+ *   - the Origin and Label of a Debian repository;
+ *   - the names that are both hosted and cached, because a group here hides upstream's versions of them.
+ *
+ * `read` is {repository: the set of its packages}, so that each repository is listed only once. */
 #include <fnmatch.h>
 #include <string.h>
 

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Asks groups and proxies of both servers as a client does. Each request may cause a download from upstream,
- * so it takes a sample of each member, and of the names and paths that several members have. */
+ * so it takes a sample of each member, and of the names and paths that several members have.
+ *
+ * For a group or proxy, served_verify compares the indexes and downloads of that sample. visitors_verify
+ * checks that a repository is not open to anonymous users here if the old server asks them to sign in. */
 #include <string.h>
 
 #include "pantera/base/text.h"
@@ -100,7 +103,7 @@ static const char *package_of(struct arena *a, const json_t *entry, const char *
     return package ? package : path;
 }
 
-/* Returns {PATH: members have other bytes under it}. */
+/* Returns {PATH: true if members have different bytes under it, so that the content must be compared}. */
 static json_t *sample_choose(struct migration *m, struct arena *a, const json_t *leaves)
 {
     json_t *sample = json_in(a, json_object()), *all = json_in(a, json_object()),

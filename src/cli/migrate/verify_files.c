@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Compares the files of a hosted repository. Each file that the old server lists is compared, named as a
- * difference, or counted as not compared. The copy's filters are not used, so that their mistakes show. */
+ * difference, or counted as not compared. The copy's filters are not used, so that their mistakes show.
+ *
+ * A file's *twin* is the file in Pantera with the same bytes. A *derived* file, such as an index or a
+ * checksum, needs no twin. After the old server's files, extras_verify reports those that exist only here. */
 #include <fnmatch.h>
 #include <string.h>
 

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads the old server's repositories and accounts again, and names what has changed since the plan. It
- * compares with `as_read`, so the operator's edits of the plan are no changes. */
+ * compares with `as_read`, so the operator's edits of the plan are no changes.
+ *
+ * A *subject* is a key of `as_read`, such as "repository libs" or "user ada". `then` has the subjects as the
+ * plan recorded them, and `now` as a fresh plan does. */
 #include <string.h>
 
 #include "src/cli/migrate/migrate.h"

@@ -113,6 +113,8 @@ struct found {
     struct entry last; /* of the section, or its header; `end` NULL: there is no such section */
 };
 
+/* Looks for `key` in `section`, and for that section's last entry. False: the file cannot be edited. A
+ * missing key is no failure. */
 static bool find(const struct merge *m, const struct dialect *d, const char *text, const char *section,
                  const char *key, struct found *ret)
 {

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `pantera setup`: configures a package client with a new token that is only for the repositories that the
  * client uses. The server knows the steps (the schema SetupStep). All of them are checked before the token
- * is made, so that a refusal leaves nothing behind. */
+ * is made, so that a refusal leaves nothing behind.
+ *
+ * setup_apply chooses the steps, checks each one, creates the token, applies each one, and prints the steps
+ * that are left to the user. */
 #include <errno.h>
 #include <fcntl.h>
 #include <spawn.h>
@@ -137,6 +140,7 @@ static bool step_check(const struct setup *s, const json_t *step)
     return has_type(step, "command") || merged(s, step, path, old);
 }
 
+/* Saves a copy of a file before this run first changes it. False: the copy could not be made. */
 static bool keep_once(const struct setup *s, const char *path, const char *old)
 {
     bool needed = *old && !json_object_get(s->kept, path);

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Splits a command line into words and options, and refuses what its command would ignore or misread. */
+/* Splits a command line into words and options, and refuses what its command would ignore or misread.
+ *
+ * cli.c calls the three steps in order: arguments_split, arguments_take_command and arguments_check. */
 #include <string.h>
 #include <strings.h>
 
