@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lets the deleted files that only the default period keeps give way when their store is full. All of them go
- * at once, because nobody knows how much a bucket lacks, and each attempt would cost the garbage collector's
- * grace period. Every node looks at its own failures. */
+/* Purges deleted files early when their store is full, or has been deleted itself. This applies to *spare*
+ * files: deleted ones that are kept only because of the default period for undoing a deletion.
+ *
+ *   1. full_store_note remembers a *shortage*: a store had no room for an object.
+ *   2. full_stores_relieve, which is periodic work, checks each store that has spare files (is_full), and
+ *      proposes deletion.give_way.
+ *
+ * All spare files are purged at once, because nobody knows how much a bucket lacks, and each attempt would
+ * cost the garbage collector's grace period. Every node looks at its own shortages. */
 #include "src/registry/full_store.h"
 
 #include <pthread.h>
@@ -19,9 +25,9 @@
 /* An operator who reacts to the failure deletes files, and expects that to free space. */
 enum { FULL_FOR_MS = 10 * 60 * 1000 };
 
-struct shortage { /* the last one */
-    uint64_t until_ms;
-    int64_t size;
+struct shortage {      /* the last one of a store; all zeros if there is none */
+    uint64_t until_ms; /* monotonic; then it is forgotten */
+    int64_t size;      /* of the object that did not fit */
     enum shortage_source source;
 };
 
@@ -91,7 +97,7 @@ static bool is_full(struct worker *w, const char *name, int64_t spare_bytes)
     return is_low || would_help;
 }
 
-/* NULL: the deleted files can stay. */
+/* The state of the store, for the log: "deleted" or "full". NULL: the deleted files can stay. */
 static const char *reason_to_give_way(struct periodic_run *run, const char *store)
 {
     struct meta_reader *reader = run->worker->reader;

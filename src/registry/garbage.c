@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The garbage collector deletes objects that have had no name for a grace period. For each batch:
+/* The garbage collector deletes objects that have had no name for a grace period. A *run* (garbage_collect)
+ * works through the garbage in batches, oldest first:
  *
- *     list the oldest garbage → delete its objects, several at a time → garbage.done
+ *     batch_begin → deletions_start ⇄ on_deleted → the operation garbage.done → batch_end
  *
  * Objects that cannot be deleted stay at the head of the list, so the run steps over them and fails at its
- * end. If a store has too many of them for one run, the next run continues behind them. After a change of
- * leader two nodes may delete the same object, which is harmless because keys are never used again. Each
- * deletion needs the proof that no copy of the cluster uses the store. */
+ * end. If a store has too many of them for one run, the next run continues behind them (tried_objects).
+ * After a change of leader two nodes may delete the same object, which is harmless because keys are never
+ * used again. Each deletion needs the proof that no copy of the cluster uses the store (owner_check). */
 #include <stdatomic.h>
 #include <string.h>
 
@@ -35,26 +36,30 @@ struct deletion {
 struct tally {
     struct tally *next;
     const char *store;
-    json_int_t skipped, failures;
-    bool has_outage;  /* Further attempts would be slow, and would hold up the other stores. */
-    bool is_unusable; /* The store cannot be opened, or its ownership is not proven. */
+    json_int_t skipped, failures; /* objects that earlier runs have tried, and that this run has tried */
+    bool has_outage;              /* Further attempts would be slow, and would hold up the other stores. */
+    bool is_unusable;             /* The store cannot be opened, or its ownership is not proven. */
 };
 
 struct collector {
     struct periodic_run *run;
     struct tally *tallies;
-    enum err err; /* the first one */
+    enum err err; /* the first failure of this run */
     struct why why;
+    bool has_postponed; /* It has left objects for a later run, which is neither a success nor a failure. */
     /* the batch */
     struct arena arena;
     struct garbage_row *rows;
-    unsigned count, next, busy;
+    unsigned count, next; /* the number of rows, and the first one that has not been started */
+    unsigned busy;        /* deletions under way */
     json_t *deleted_keys;
     struct deletion deletions[DELETIONS_AT_ONCE];
 };
 
 /* Maps the name of a store to the number of its oldest objects that the previous runs have tried in vain. */
 static json_t *tried_objects;
+/* Backups set these from their own threads. A running backup holds all deletions back, and the log shipper
+ * keeps the garbage that a restore to an earlier time would need. */
 static atomic_uint holds;
 static _Atomic int64_t keep_since_ms = GC_KEEP_NOTHING;
 
@@ -73,8 +78,10 @@ void registry_gc_hold(bool hold)
 
 /* --- the grace period --- */
 
+/* We mark the present time. Once a grace period has passed, all garbage from before the mark may be deleted,
+ * and we set the next mark. */
 static struct {
-    uint64_t term;
+    uint64_t term;      /* of the leader that set the mark */
     int64_t past_ms;    /* older garbage is past its grace (wall clock); 0: none is yet */
     int64_t mark_ms;    /* the next past_ms */
     uint64_t marked_ms; /* when mark_ms was set (monotonic) */
@@ -128,7 +135,8 @@ static struct tally *tally_of(struct collector *c, const char *store)
     return t;
 }
 
-static bool turn_is_over(const struct tally *t)
+/* True if this run tries no more objects of the store. */
+static bool store_is_given_up(const struct tally *t)
 {
     return t->has_outage || t->failures >= STORE_FAILURES_MAX;
 }
@@ -139,7 +147,7 @@ static void tried_objects_update(const struct collector *c)
     json_decref(tried_objects);
     tried_objects = json_object();
     for (const struct tally *t = c->tallies; t; t = t->next)
-        if (turn_is_over(t))
+        if (store_is_given_up(t))
             json_object_set_new(tried_objects, t->store, json_integer(t->skipped + t->failures));
 }
 
@@ -147,10 +155,9 @@ static void tried_objects_update(const struct collector *c)
 static bool tally_admit(struct collector *c, struct tally *t)
 {
     if (t->skipped >= json_integer_value(json_object_get(tried_objects, t->store)))
-        return !t->is_unusable && !turn_is_over(t);
+        return !t->is_unusable && !store_is_given_up(t);
     t->skipped++;
-    if (c->err == OK)
-        c->err = ERR_AGAIN; /* The run must not count as a success. */
+    c->has_postponed = true;
     return false;
 }
 
@@ -158,14 +165,18 @@ static void object_failed(struct collector *c, const struct garbage_row *row, en
                           const struct why *why)
 {
     tally_of(c, row->store)->failures++;
-    if (c->err == OK || c->err == ERR_AGAIN)
+    if (e == ERR_AGAIN)
+        c->has_postponed = true;
+    else if (c->err == OK)
         c->err = fail(&c->why, e, "cannot delete object %s: %s", row->key, why_text(why, e));
 }
 
 static void store_failed(struct collector *c, struct tally *t, enum err e, const struct why *why)
 {
     t->is_unusable = true;
-    if (c->err == OK || c->err == ERR_AGAIN)
+    if (e == ERR_AGAIN) /* The proof of ownership is under way. */
+        c->has_postponed = true;
+    else if (c->err == OK)
         c->err = fail(&c->why, e, "cannot delete objects: %s", why_text(why, e));
 }
 
@@ -177,20 +188,22 @@ static void batch_end(struct periodic_run *run)
 {
     struct collector *c = run->state;
     bool has_more = c->count == BATCH_OBJECTS;
+    bool was_interrupted = c->next < c->count; /* by a backup, or because the run had to stop */
 
     if (json_array_size(c->deleted_keys))
         log_info("registry", "garbage collection deleted %zu objects", json_array_size(c->deleted_keys));
-    if (c->err && has_more) {
+    /* A new run would begin with the objects that remain, so this run goes on behind them. */
+    if (has_more && (c->err != OK || c->has_postponed)) {
         batch_begin(run);
         return;
     }
     tried_objects_update(c);
-    if (c->err && c->err != ERR_AGAIN)
+    if (c->err != OK)
         periodic_fail(run, c->err, &c->why);
-    else if (c->err || c->next < c->count) /* The collector has left objects for a later run. */
-        periodic_skip(run);
+    else if (c->has_postponed || was_interrupted)
+        periodic_skip(run); /* neither a success nor a failure */
     else if (has_more)
-        periodic_again(run);
+        periodic_again(run); /* The whole batch is deleted, and a new run takes the next one at once. */
     else
         periodic_done(run);
 }
@@ -241,6 +254,7 @@ static void deletion_start(struct collector *c, struct deletion *d, const struct
     c->busy++;
 }
 
+/* Fills the free places with deletions. If none is under way after that, the batch ends. */
 static void deletions_start(struct collector *c)
 {
     bool may_delete = !holds && periodic_may_work(c->run);
@@ -267,7 +281,7 @@ static void batch_begin(struct periodic_run *run)
         periodic_skip(run);
         return;
     }
-    struct garbage_row last = { 0 };
+    struct garbage_row last = { 0 }; /* of the previous batch; the list continues after it */
     if (c->count) {
         last = c->rows[c->count - 1];
         last.key = arena_strdup(&run->arena, last.key);

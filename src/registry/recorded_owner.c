@@ -1,5 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads and writes the owners that a group has recorded. */
+/* Reads and writes the owners that a group has recorded. The *owner* of a file is the proxy from which the
+ * group first served it. Later downloads ask that proxy first, so that the file keeps its bytes (ADR 0038).
+ *
+ *   owner_of_path      the owner of one file, from a cache of the rows
+ *   owner_of_release   the owner of the other files of a *release*: a version, or one build of a snapshot
+ *   owner_record       writes the row after a download. No request waits for that, and if the write is
+ *                      dropped, a later download repeats it.
+ *
+ * A *position* is an index into the group's members. members->count means that there is no such member. */
 #include "src/registry/recorded_owner.h"
 
 #include <stdlib.h>
@@ -29,7 +37,7 @@ bool group_records_owners(const struct repo *repo)
 /* --- reading --- */
 
 struct cached_owner {
-    uint64_t stamp;
+    uint64_t stamp;       /* The entry is valid while the path has this generation. */
     uint64_t retry_at_ms; /* Until then, a write of the row may be under way. */
     struct file_owner row;
 };
@@ -72,7 +80,7 @@ struct unwritten_owner {
     uint64_t purge_stamp;
 };
 
-/* No path begins with a slash. */
+/* The key begins with a slash, so that it differs from the paths in the same cache. */
 static struct cache_key unwritten_key(struct arena *a, int64_t group_id, const struct owned_release *release)
 {
     return cache_key_of_text(
@@ -208,7 +216,7 @@ void owner_record(struct http_request *req, const struct repo_ref *repo, const s
     struct cached_owner known = owner_load(w->registry, group->id, file->path);
     if (known.row.member_id == member->id || owner_stays(w->registry, a, group, known.row.member_id, file))
         return;
-    if (clock_mono_ms() < known.retry_at_ms)
+    if (clock_mono_ms() < known.retry_at_ms) /* An earlier download has just tried to write the row. */
         return;
     known.retry_at_ms = clock_mono_ms() + RETRY_MS;
     shared_cache_put(CACHE_FILE_OWNERS, cache_key_of_text(group->id, file->path), &known, sizeof known);

@@ -1,6 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Takes a derived source from the cache of composed documents. The stored bytes are read only if the cache
- * lacks it. It depends on nothing but these bytes, so its `compose` must not ask the policy. */
+/* Takes a derived source (derived.h) from the cache of composed documents. The stored bytes are read only if
+ * the cache lacks it:
+ *
+ *     derived_read → on_stored → composed_make → on_made
+ *
+ * If the result is cached, or another request is making it, only on_made runs. The result depends on nothing
+ * but the stored bytes, so its `compose` must not ask the policy. */
 #include "src/registry/index/derived.h"
 
 #include "pantera/base/gen.h"

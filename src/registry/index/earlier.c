@@ -2,7 +2,14 @@
 /* A refresh can make a tag, a branch or a suite name content that nobody has fetched. So the write that
  * replaces such a document keeps the earlier copy, unless one already exists. This file compares what the
  * proxy has of the content of both, and deletes the earlier copy once the current one has caught up. That
- * happens before each refresh, so the earlier copy is the last one that builds could use. */
+ * happens before each refresh, so the earlier copy is the last one that builds could use.
+ *
+ * A *survey* reads one stored document, lets the format name its parts, and looks each part up. A part that
+ * names further parts gets a survey of its own. The result for a whole copy is its *stock*.
+ *
+ *   one survey        survey_begin → on_read → survey_list (pool) → survey_continue → survey_end
+ *   earlier_compare   surveys the current copy, then the earlier one, and then asks needs_earlier
+ *   content_check     surveys only the current copy, but looks in all members of a group */
 #include "src/registry/index/earlier.h"
 
 #include <stdlib.h>
@@ -22,7 +29,7 @@ DOCUMENT_NAMED(content_file_kind);
 
 /* What the proxy has of the content of one copy. */
 struct stock {
-    bool is_whole;     /* apart from `files` */
+    bool is_whole;     /* It has all parts that clients need. Those in `files` do not count here. */
     json_t *files;     /* for each document.file, whether it is stored */
     int64_t newest_ms; /* when the last piece was stored */
 };
@@ -36,8 +43,8 @@ struct comparison {
     const char *earlier_path;
     struct artifact_row earlier_row;
     struct stock current, earlier;
-    unsigned reads;
-    bool has_failed;
+    unsigned reads;  /* of documents, in all surveys */
+    bool has_failed; /* A document could not be read, so the earlier copy is neither used nor deleted. */
 };
 
 /* The walk through the content that one stored document names. */
@@ -50,9 +57,11 @@ struct survey {
     struct document document;
     struct source *source;
     enum err err;
-    struct document named[DOCUMENT_PARTS];
+    struct document named[DOCUMENT_PARTS]; /* its parts */
     unsigned count, at;
-    bool lacks_required, has_choice, has_chosen;
+    bool lacks_required;
+    /* Optional parts are alternatives, such as the platforms of an image. One of them must be stored. */
+    bool has_optional, stores_optional;
 };
 
 static void survey_begin(struct comparison *c, struct stock *stock, struct survey *parent,
@@ -61,6 +70,7 @@ static void survey_continue(struct survey *v);
 
 /* --- what is stored --- */
 
+/* Records the result for the current part, and moves on to the next one. */
 static void survey_note(struct survey *v, bool is_stored)
 {
     const struct document *d = &v->named[v->at++];
@@ -68,8 +78,8 @@ static void survey_note(struct survey *v, bool is_stored)
     if (d->file)
         json_object_set_new(v->stock->files, d->file, json_boolean(is_stored));
     if (d->optional) {
-        v->has_choice = true;
-        v->has_chosen |= is_stored;
+        v->has_optional = true;
+        v->stores_optional |= is_stored;
     } else if (!d->file) {
         v->lacks_required |= !is_stored;
     }
@@ -80,7 +90,7 @@ static void survey_end(struct survey *v)
     struct comparison *c = v->comparison;
     struct survey *parent = v->parent;
     struct stock *stock = v->stock;
-    bool is_whole = v->err == OK && !v->lacks_required && (!v->has_choice || v->has_chosen);
+    bool is_whole = v->err == OK && !v->lacks_required && (!v->has_optional || v->stores_optional);
 
     c->has_failed |= v->err != OK && v->err != ERR_NOT_FOUND;
     source_free(v->source);
@@ -157,7 +167,7 @@ static void survey_continue(struct survey *v)
         const struct document *d = &v->named[v->at];
         const struct repo *holder = holder_find(v, d);
         bool may_read = v->depth < DEPTH_MAX && v->comparison->reads < READS_MAX;
-        bool matters = d->file || !d->optional || !v->has_chosen;
+        bool matters = d->file || !d->optional || !v->stores_optional;
         if (holder && d->kind->parts && may_read && matters) {
             survey_begin(v->comparison, v->stock, v, holder, d);
             return;
@@ -227,6 +237,7 @@ static void copy_survey(struct comparison *c, struct stock *stock, const char *p
     survey_begin(c, stock, NULL, repo_ref_get(s->worker->registry, &s->repo), &d);
 }
 
+/* True if builds would be better off with the earlier copy during an outage. */
 static bool needs_earlier(const struct comparison *c)
 {
     int64_t replaced_ms = c->earlier_row.modified_ms;
@@ -236,7 +247,7 @@ static bool needs_earlier(const struct comparison *c)
     if (!c->earlier.is_whole) /* Its clients may have had the rest from elsewhere. */
         return !c->current.is_whole && c->earlier.newest_ms > c->current.newest_ms;
     if (c->current.newest_ms > replaced_ms && clock_wall_ms() - replaced_ms > CATCH_UP_MS)
-        return false;
+        return false; /* Clients use the new content, and have had time to fetch what they need of it. */
     json_object_foreach (c->current.files, file, is_stored)
         if (json_is_false(is_stored) && json_is_true(json_object_get(c->earlier.files, file)))
             return true;

@@ -1,7 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keeps the owner of each entry while a group's indexes are merged. The indexes alone do not show it, so the
  * merge also gets the files that a download would give: those with a recorded owner, and those that earlier
- * proxies have stored. */
+ * proxies have stored.
+ *
+ * Such a file is a *copy* here. A *position* is a member's place in the group, and a *catalog* is an index of
+ * a whole repository. The calls come in this order:
+ *
+ *   1. server    owners_new loads the copies. For a catalog, owners_load_catalog does that.
+ *   2. sandbox   owners_begin builds the maps, and owners_survey marks the copies that their owners list.
+ *   3. sandbox   owners_claim checks each entry, first against its copy, and then against the same entry of
+ *                an earlier member.
+ *   4. server    owners_end reports the copies that hid an entry, because the result depends on them. */
 #include "src/registry/index/owners.h"
 
 #include <string.h>
@@ -23,7 +32,7 @@ struct copy {
     const char *recorded_version; /* NULL: the file is only stored */
     struct version_owner owner;
     bool is_listed_by_owner; /* owners_survey finds out */
-    bool hides_entry;
+    bool hides_entry;        /* An entry was left out, because its digest differs from this file's. */
 };
 
 struct entry_owners {
@@ -34,13 +43,14 @@ struct entry_owners {
     unsigned member_count;
     struct copy *copies; /* the recorded ones first, and then in the order of the members */
     unsigned copy_count;
-    bool needs_catalog;
+    bool needs_catalog; /* owners_load_catalog has to load the copies */
     struct arena *arena;
     /* in the sandbox */
-    struct strbuf *held;
-    json_t *copy_at, *listed_at; /* path → index in `copies`; unit → index in `listed` */
-    json_t *version_at;          /* recorded version → index in `copies` */
-    struct version_owner *listed;
+    struct strbuf *held;          /* gets a line for each entry that is left out */
+    json_t *copy_at;              /* path → index in `copies` */
+    json_t *version_at;           /* recorded version → index in `copies` */
+    json_t *listed_at;            /* an entry's unit, or else its version → index in `listed` */
+    struct version_owner *listed; /* the first member that has listed each entry */
     unsigned listed_count;
     bool is_surveying;
 };
@@ -170,6 +180,7 @@ void owners_begin(const struct document_request *q, struct strbuf *held)
         json_object_set_new_nocheck(o->copy_at, path, json_integer(i));
         if (o->copies[i].recorded_version && !q->kind->catalog)
             version_note(o, i);
+        /* A catalog may name the file relative to any folder that contains both of them. */
         for (size_t at = 0; q->kind->catalog && path[at] && path[at] == q->path[at]; at++)
             if (path[at] == '/')
                 json_object_set_new_nocheck(o->copy_at, path + at + 1, json_integer(i));
@@ -191,6 +202,7 @@ static bool claim_against_listed(struct entry_owners *o, unsigned position, cons
     return version_claim(&o->listed[o->listed_count++], position, entry->digests);
 }
 
+/* The copy at the entry's path. An entry for a whole version prefers any recorded file of that version. */
 static struct copy *copy_of_entry(const struct entry_owners *o, const struct index_entry *entry)
 {
     struct copy *copy = entry->path ? copy_find(o, o->copy_at, entry->path) : NULL;
@@ -208,6 +220,7 @@ static bool claim_against_copy(struct copy *copy, const struct document_source *
                                const struct digest_values *digests)
 {
     bool is_later = source->position > copy->owner.position;
+    /* A recorded owner also wins against the proxies before it. */
     bool is_overtaken = source->position < copy->owner.position && source->proxied && copy->recorded_version;
 
     if (!is_later && !is_overtaken)

@@ -3,7 +3,15 @@
  *
  * The allowed files are sorted by package and version. Each of upstream's versions is noted at the highest
  * stored version that is not above it, which keeps the nearest one as its successor. So if several dropped
- * versions precede one in cooldown, only the highest is recalled. */
+ * versions precede one in cooldown, only the highest is recalled.
+ *
+ * A stored file's *successor* is the lowest version of upstream that is not below it, and is *held* if it is
+ * in cooldown. The calls come in this order:
+ *
+ *   1. recall_begin keeps the files that the policy allows, and recall_restart selects those of one index.
+ *   2. recall_note gets each of upstream's versions.
+ *   3. recall_next gives each selected file its *fate* (fate_of), and returns those that are recalled. The
+ *      server reads the fates afterwards (recall_end in served.c). */
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,6 +36,7 @@ static int versions_compare(const struct served_state *state, const char *a, con
     return state->rules->version_compare ? state->rules->version_compare(a, b) : strcmp(a, b);
 }
 
+/* Less than 0: the stored file sorts before this package and version. */
 static int position_compare(const struct served_state *stored, const char *package, const char *version)
 {
     int order = strcmp(stored->package, package);
@@ -40,7 +49,7 @@ static int states_compare(const void *left, const void *right)
     const struct served_state *a = left, *b = right;
     int order = position_compare(a, b->package, b->entry->version);
 
-    if (!order)
+    if (!order) /* the newest file first */
         order =
             (a->entry->released_ms < b->entry->released_ms) - (a->entry->released_ms > b->entry->released_ms);
     return order ? order : strcmp(a->entry->path, b->entry->path);

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Stores and loads the history of a document's moving names, and checks that a target is still available.
+ * A *moving name* is a tag or a branch, and its *target* is the version to which it points. The *copy* is the
+ * document as the proxy has stored it. pantera/registry/targets.h explains why a cooldown needs this.
  *
  * The history is a column of the copy's upstream row. It changes in the write that replaces the copy, and is
  * deleted with that row. The old copy is read, not the new one, so a document that never changes costs
@@ -53,14 +55,14 @@ const char *registry_target_history(struct worker *w, struct arena *a, const str
                               clock_wall_ms());
 }
 
-/* --- noting the targets of the old copy --- */
+/* --- noting the targets of the old copy: targets_note → on_copy_read → note_run (pool) → on_noted --- */
 
 struct target_note {
     struct work work;
     struct source *copy;
     struct cooldown_rule rule;
     const char *history;
-    json_t *args;
+    json_t *args; /* of the write that replaces the copy; on_noted adds the new history to them */
     void (*done)(void *arg);
     void *arg;
 };
@@ -105,7 +107,7 @@ void targets_note(struct worker *w, const struct repo *proxy, const struct docum
     char hex[65];
     bool has_copy = copy_digest(w, proxy, d->path, hex);
 
-    if (has_copy && strcmp(hex, json_get_text(args, "sha256")) == 0) {
+    if (has_copy && strcmp(hex, json_get_text(args, "sha256")) == 0) { /* No name has moved. */
         done(arg);
         return;
     }

@@ -6,7 +6,14 @@
  *       └────────────────────────────┴──────we take over────────────────┘
  *
  * A cluster in a dispute keeps writing markers, so that its rival stops deleting too. A cluster that has
- * yielded writes none. */
+ * yielded writes none.
+ *
+ * A *rival* is another cluster with markers for the same claim. A cluster is a *copy* once it knows that it
+ * came from another one, and an *original* otherwise. A *takeover* is an order to claim all storages, and
+ * raises the claim's *epoch*. Markers of a lower epoch do not count.
+ *
+ * renewal.c passes each listed marker to rivals_note. It then calls takeover_evaluate if a takeover is
+ * pending, and dispute_evaluate otherwise. */
 #include "src/registry/owner/dispute.h"
 
 #include <stdio.h>
@@ -72,11 +79,12 @@ enum claim_verdict takeover_evaluate(struct storage_claim *claim, const struct r
     struct marker rival;
     bool has_original = is_of_original(claim->rival, &rival);
 
-    if (watch->takeover != takeover) {
+    if (watch->takeover != takeover) { /* This is the first round of the takeover. */
         watch->takeover = takeover;
         watch->until_ms = has_original ? clock_mono_ms() + silence_left_ms(&rival) : 0;
         memcpy(watch->rival, claim->rival, sizeof watch->rival);
     }
+    /* Names begin with the time, so a higher one means that the original has written a marker since then. */
     bool is_alive = has_original && strcmp(claim->rival, watch->rival) > 0;
     if (!is_alive && clock_mono_ms() < watch->until_ms)
         return VERDICT_WAIT;

@@ -1,10 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Renews the cluster's markers. Each claim has its own rounds, so a storage that hangs delays no other:
+/* Renews the cluster's markers, and answers owner_check from the results. A *marker* is an empty object by
+ * which a cluster announces that it uses a storage, and a *claim* is the metadata's row about those markers.
+ * Each claim has its own *rounds*, so a storage that hangs delays no other. markers_renew begins them:
  *
- *     list the markers → record the name of the next one → write that → delete the previous one
+ *   1. list the markers                      round_begin → on_listed → listing_evaluate (dispute.c)
+ *   2. record the name of the next one       claim_record → on_recorded
+ *   3. write that marker                     on_written
+ *   4. delete the previous one               previous_marker_delete → on_deleted → round_end
  *
  * The metadata has each name before the storage does. So a marker that the metadata lacks comes from a
- * cluster that has gone another way. The proof is a listing without such a marker, begun after we wrote
+ * cluster that has gone another way. The *proof* is a listing without such a marker, begun after we wrote
  * ours: of two clusters that write and then list, at least one sees the other. */
 #include <pthread.h>
 #include <stdatomic.h>
@@ -41,9 +46,9 @@ struct renewal {
     struct why problem;       /* of the last round */
     bool is_tolerated;        /* The problem does not prevent a proof. */
 
-    uint64_t due_ms; /* monotonic */
-    bool is_decided; /* a round has come to a verdict since the start or the takeover */
-    char written[MARKER_NAME_SIZE];
+    uint64_t due_ms;                /* monotonic */
+    bool is_decided;                /* a round has come to a verdict since the start or the takeover */
+    char written[MARKER_NAME_SIZE]; /* the last marker that this process has written, or may do without */
     struct takeover_watch watch;
     unsigned deletion_failures;   /* in a row */
     uint64_t deletions_resume_ms; /* monotonic */
@@ -67,11 +72,11 @@ static struct {
     struct periodic_run *run;
     uint64_t started_ms, undecided_until_ms; /* monotonic */
     _Atomic int64_t takeover;                /* the id to which is_decided refers */
-    atomic_bool is_decided;
-    atomic_uint rounds;
+    atomic_bool is_decided;                  /* All renewals are, or UNDECIDED_MAX_MS have passed. */
+    atomic_uint rounds;                      /* under way */
 } all;
 
-/* Call it with the lock. */
+/* Finds or adds the claim's renewal. Call it with the lock. */
 static struct renewal *renewal_of(const struct worker *w, const struct storage_claim *claim)
 {
     char id[CLAIM_ID_SIZE];
@@ -329,7 +334,7 @@ static void listing_evaluate(struct renewal *r)
         round_end(r, OK, NULL);
         return;
     }
-    bool needs_proof = r->claim.state == CLAIM_OWNED && !is_proof;
+    bool needs_proof = r->claim.state == CLAIM_OWNED && !is_proof; /* The next round follows at once. */
     r->due_ms = needs_proof ? 0 : r->begun_ms + interval_s() * 1000ULL;
     claim_record(r, takeover.is_copy, verdict == VERDICT_BECOME_COPY && !takeover.is_copy);
 }

@@ -3,6 +3,9 @@
  * their loss, but a leader with a majority keeps renewing its markers. As before a restore, this watches for
  * new markers, and so compares no clocks.
  *
+ * watches_begin opens each claimed storage, and watches_look then lists its markers again and again. The
+ * first listing shows which markers exist. A newer one in a later listing means that the cluster still runs.
+ *
  * It needs only the data folder, because the node may be stopped. A storage that cannot be listed proves
  * nothing, and must not prevent a recovery. */
 #include <stdio.h>
@@ -23,11 +26,13 @@ struct watched {
     struct watched *next;
     char store_name[64];
     struct blob_store *store;
-    struct marker newest; /* of our cluster; `cluster` is set from the start */
-    char after[MARKER_NAME_SIZE];
+    struct marker newest;         /* of our cluster; `cluster` is set from the start */
+    char after[MARKER_NAME_SIZE]; /* Listings begin after this name. */
     struct blob_list page;
-    bool is_listing, is_renewed;
-    uint64_t listed_ms, until_ms; /* monotonic; listed_ms is 0 before the first complete listing */
+    bool is_listing;
+    bool is_renewed;    /* A marker has appeared after the first listing. */
+    uint64_t listed_ms; /* monotonic; the end of the last complete listing, or 0 */
+    uint64_t until_ms;  /* monotonic; the end of this watch. 0: it has ended */
 };
 
 /* A listing cannot be canceled. If it hangs, it outlives the watch, so these are never released. */

@@ -7,7 +7,12 @@
  *      ├──other bytes──→ the copy is deleted ──→ done
  *      └──other name, version or date──→ the row is corrected ──→ done
  *
- * The warm entry remembers an agreement, so that most downloads of a cached file read no index. */
+ * identity_learn starts the lookup, and on_facts gets its result. A *rebuild* is a file with other bytes at
+ * the same path. If upstream must be asked for its date, rebuild_date and on_rebuild_dated come next.
+ * copy_compare then chooses among the outcomes above, and each of them ends in learning_end.
+ *
+ * The warm entry remembers an agreement, so that most downloads of a cached file read no index. Its *trail*
+ * has the generations of the indexes that were read, and the agreement lasts only while those stay. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -30,10 +35,10 @@ struct learning {
     const char *path;
     const char *url_path, *other_url_path;
     uint64_t caller;
-    bool named_by_index, is_named_by_path;
-    bool index_decides; /* about the bytes, because clients read their digest there */
-    struct file_facts facts;
-    struct located found; /* while a rebuilt file is dated */
+    bool named_by_index, is_named_by_path; /* as in struct file_want */
+    bool index_decides;                    /* about the bytes, because clients read their digest there */
+    struct file_facts facts;               /* what the index says about the file */
+    struct located found;                  /* while a rebuilt file is dated */
     struct proposal correction;
     identity_cb *done;
     void *arg;
@@ -177,7 +182,7 @@ static void copy_compare(struct learning *l, struct warm_entry *entry, const str
     json_t *correction = differs || entry->unstored ? NULL : correction_needed(l, entry, released_ms);
 
     if (differs && (found->is_disputed || copy_outlasts(l, entry))) {
-        learning_end(l, ERR_NOT_FOUND, NULL);
+        learning_end(l, ERR_NOT_FOUND, NULL); /* The copy stays, and counts as unlisted. */
     } else if (differs) {
         log_warn("registry", "'%s' in '%s' does not match the upstream index; fetching it again", l->path,
                  l->repo.name);
@@ -222,7 +227,7 @@ static void on_rebuild_dated(int64_t released_ms, void *arg)
 
     if (released_ms > l->facts.released_ms)
         l->facts.released_ms = released_ms;
-    if (released_ms < 0 || r->closing || entry_get(r, l->repo.id, l->path, &entry)) {
+    if (released_ms < 0 || r->closing || entry_get(r, l->repo.id, l->path, &entry) != OK) {
         learning_end(l, released_ms < 0 ? ERR_NOT_FOUND : OK, NULL);
         return;
     }
@@ -267,7 +272,7 @@ static void on_facts(const struct located *found, void *arg)
         l->facts = file_facts_copy(&l->arena, facts);
     else /* An index may have given these before a further document failed. */
         l->facts = (struct file_facts){ .digests = facts->digests, .presence = facts->presence };
-    if (e || r->closing || entry_get(r, l->repo.id, l->path, &entry)) {
+    if (e || r->closing || entry_get(r, l->repo.id, l->path, &entry) != OK) { /* nothing to compare */
         learning_end(l, e, &found->outcome.why);
         return;
     }

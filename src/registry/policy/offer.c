@@ -1,7 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tells lists and searches which stored packages a repository shows, and how to mark them
  * (pantera/registry/offer.h). This file chooses the versions to ask about, and verdict.c answers. It runs on
- * the thread pool, so it uses only a reader of the metadata. */
+ * the thread pool, so it uses only a reader of the metadata.
+ *
+ * A name is *ours* if the group keeps it away from upstreams, for example because a hosted member has it.
+ * There are three main questions, and each builds on the one before it:
+ *
+ *   offers_name            May the file be shown? Not if it is a third party's, and its name is ours.
+ *   offers_version         Does the policy also allow its version?
+ *   offers_package_check   Which version of a package is the latest allowed one, and are some or all of its
+ *                          versions blocked? */
 #include "pantera/registry/offer.h"
 
 #include <stdlib.h>
@@ -24,7 +32,7 @@ struct offering_member {
     struct repo repo;
     struct group names; /* a proxy's own deny_upstream and only_upstream */
     struct stored_policy *policy;
-    struct meta_reader *policy_reader;
+    struct meta_reader *policy_reader; /* `policy` uses it, so another reader needs a new policy */
 };
 
 struct offers {
@@ -32,7 +40,7 @@ struct offers {
     struct repo repo;
     struct group group;              /* any other repository is its own only member */
     struct offering_member *members; /* NULL: nothing is read yet. Each is read when it is needed */
-    json_t *ours;                    /* {package: true or false} */
+    json_t *ours;                    /* remembers name_is_ours: {package: true or false} */
     struct policy_view *view;        /* of all packages, for offers_image_block */
 };
 
@@ -102,6 +110,7 @@ static bool is_generic(const struct offers *o)
     return !type_rules(o->repo.type) || !type_rules(o->repo.type)->notation;
 }
 
+/* The package and version by which rules name the file. */
 static struct written file_subject(struct offers *o, const struct artifact_label *file)
 {
     const char *name = file->name ? file->name : file->path;
@@ -165,7 +174,7 @@ bool offers_name(struct offers *o, struct meta_reader *r, int64_t member_id,
     if (!proxy || group_name_rule(&proxy->names, key) == NAME_OURS ||
         !proxy_limit_includes(&proxy->names, key))
         return false;
-    if (member_id == o->repo.id)
+    if (member_id == o->repo.id) /* It is no group, so only its own rules apply. */
         return true;
     if (!json_object_get(o->ours, package))
         json_object_set_new_nocheck(o->ours, package, json_boolean(name_is_ours(o, r, package)));
@@ -263,7 +272,7 @@ struct listed_package {
     struct offers *offers;
     struct stored_policy *policy;
     const char *name;
-    unsigned checks_max;
+    unsigned checks_max;            /* 0: no block can apply */
     struct package_file_row *files; /* its newest, sorted by version; none if no block can apply */
     unsigned file_count;
 };

@@ -2,7 +2,12 @@
 /* Decides about the pulls of images: pantera/registry/pull_gate.h.
  *
  * A verdict looks at every package of an image, so it is made on the pool and then cached. Each worker makes
- * one at a time. When many machines pull a new image, the later ones find the first one's verdict. */
+ * one at a time. When many machines pull a new image, the later ones find the first one's verdict.
+ *
+ *   registry_pull_check → the queue → check_evaluate (pool) → on_evaluated → check_end
+ *
+ * A cached verdict ends a check before or after the queue. A verdict is *provisional* while the leader has
+ * not analyzed the manifest. The check then returns to the queue, until its deadline. */
 #include "pantera/registry/pull_gate.h"
 
 #include <stdlib.h>
@@ -37,7 +42,7 @@ struct pull_check {
     struct pulled_image image;
     const char *data_dir;
     struct cache_key key;
-    uint64_t due_ms, deadline_ms;
+    uint64_t due_ms, deadline_ms; /* monotonic: the next attempt, and the end of all attempts */
     struct pull_check *next;
 
     struct work work;

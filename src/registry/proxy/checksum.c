@@ -3,12 +3,18 @@
  * before the checksum is here, so they see the same outcomes as if it had been fetched first.
  *
  * The file's row will have the digest, so the checksum is stored only if the proxy has rivals. While the file
- * is slow, fails or is refused, it then tells every node that this proxy is the owner (serve_owner.c). */
+ * is slow, fails or is refused, it then tells every node that this proxy is the owner (serve_owner.c).
+ *
+ * *Rivals* are other members of the group that could answer. checksum_fetch starts both requests, and either
+ * can end first:
+ *
+ *   the checksum   on_checksum → checksum_apply, which gives the flight its digest, or ends it
+ *   the flight     checksum_settle delays the news of its end (CHECKSUM_DELAYS_END) until on_checksum */
 #include "pantera/meta/artifacts/package.h"
 #include "src/registry/proxy/flying.h"
 
-/* Beyond that, a file waits for its checksum. Otherwise a burst would need twice as many places in the
- * upstream's queue. */
+/* While more checksums are awaited, a further file is fetched only after its checksum. Otherwise a burst
+ * would need twice as many places in the upstream's queue. */
 enum { OVERLAPPING_MAX = 32 };
 
 static _Atomic unsigned awaited_count;
@@ -26,6 +32,7 @@ void checksum_settle(void *flight)
     flight_announce_end(f);
 }
 
+/* For flight_changed: tells the followers whether they must still wait for the checksum. */
 static void change_awaits(struct flight *f, void *arg)
 {
     f->awaits_checksum = f->checksum == CHECKSUM_AWAITED;
@@ -45,9 +52,9 @@ static void checksum_apply(struct flight *f, struct outcome outcome)
         flight_show_head(f, f->view.length, &wanted);
     }
     flight_changed(f, change_awaits, NULL);
-    if (f->state == FLIGHT_LOCATE)
+    if (f->state == FLIGHT_LOCATE) /* The fetch of the file has not begun. */
         fetch_located(f);
-    else if (f->stage)
+    else if (f->stage) /* Its bytes are arriving, or are waiting to be verified. */
         flight_pump(f);
     else if (f->has_no_remote_left)
         flight_next(f);

@@ -50,11 +50,12 @@ struct evictor {
     int64_t excess_bytes; /* still to be freed */
     struct cache_copy *candidates;
     unsigned count, next;
-    int64_t kept_count;
-    bool progressed;
+    int64_t kept_count; /* files that cache.keep_vanished protects */
+    bool progressed;    /* It has evicted a candidate, or has marked one as kept. */
     /* the batch */
     struct item items[EVICTION_BATCH];
-    unsigned item_count, checked, checking;
+    unsigned item_count;
+    unsigned checked, checking; /* items whose check has begun, and checks that are under way */
 };
 
 static void pass_plan(struct evictor *e);

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The lifetimes of cached files (lifetime.h). */
+/* Decides for how long a proxy's copy of a file is fresh (lifetime.h).
+ *
+ *   lifetime_of_response     the lifetime to store with a file that has just been fetched
+ *   copy_rules               the rules for a stored copy, which say whether and when it expires
+ *   copy_follow_companions   lets a copy expire together with its *companions*: a download site's file and
+ *                            its checksums and signatures, which must match each other */
 #include "src/registry/proxy/lifetime.h"
 
 #include <fnmatch.h>
@@ -26,7 +31,7 @@ int64_t lifetime_of_response(struct flight *f, const struct repo *proxy)
     const struct upstream_request *r = &f->request;
     int64_t ttl_ms = path_rules_of(proxy).ttl_ms, lifetime_ms = r->lifetime_ms;
 
-    if (f->order.file.expected.kinds || f->facts.digests.kinds)
+    if (f->order.file.expected.kinds || f->facts.digests.kinds) /* A digest fixes the content. */
         return TTL_FOREVER;
     if (r->may_move && (lifetime_ms == LIFETIME_UNKNOWN || lifetime_ms > ttl_ms))
         return ttl_ms;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What this process remembers about each upstream path (path_record.h). */
+/* What this process remembers about each upstream path (path_record.h). A *note* in the shared cache says
+ * when upstream last confirmed the copy (checked_ms), or answered 404 (absent_ms). path_record_read completes
+ * it from the replicated rows, which have what other nodes learned. To *doubt* a path means to ignore such
+ * answers up to some time, so that the next request asks upstream again. */
 #include "src/registry/proxy/path_record.h"
 
 #include <pthread.h>
@@ -16,11 +19,13 @@
 enum { RECHECK_PAUSE_MS = 5000 };
 
 struct note {
-    uint64_t stamp;
+    uint64_t stamp;            /* The note is valid while path_notes_stamp has this value. */
     struct path_record record; /* without has_copy and absence, which only rows can tell */
     int64_t doubted_ms;        /* what upstream said until then no longer saves asking it again */
-    int64_t rechecked_ms, unlisted_ms;
-    uint64_t index_stamp, delay_ms;
+    int64_t rechecked_ms;      /* monotonic; when index_recheck last doubted this index */
+    int64_t unlisted_ms;       /* monotonic; when the index was found to lack this file */
+    uint64_t index_stamp;      /* the generation of the index at that time */
+    uint64_t delay_ms;         /* of upstream's last response, if that was late */
 };
 
 /* Readers need no lock, because the cache copies a note as a whole. */

@@ -4,7 +4,15 @@
  *
  * Parts of two different files must never be joined. So a range is used only if a digest will check the
  * whole, or if upstream's validator is unchanged. Otherwise the file is read from its beginning. In either
- * case, scratch.c compares the bytes that come a second time. */
+ * case, scratch.c compares the bytes that come a second time.
+ *
+ *   1. reconnect_later decides whether another attempt is worthwhile, and enters FLIGHT_BROKEN. A node that
+ *      continues another node's fetch begins with reconnect_take_over instead.
+ *   2. reconnect_tick sends the request after a pause, and reconnect_headers adds the range to it.
+ *   3. reconnect_head checks that the response fits the bytes that are here.
+ *
+ * A *validator* is a strong ETag or a Last-Modified date. The last section deals with responses that do not
+ * show whether they are complete. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,9 +21,9 @@
 #include "src/registry/proxy/flying.h"
 
 enum {
-    OVERLAP_BYTES = 4096,
+    OVERLAP_BYTES = 4096, /* A range begins so far before the break, to have bytes to compare. */
     ATTEMPTS_MAX = 100,
-    REREADS_MAX = 2,
+    REREADS_MAX = 2, /* responses that begin at the first byte again */
     UNPROVEN_ENDS_MAX = 4,
     RETRY_AFTER_MAX_MS = 60000,
 };

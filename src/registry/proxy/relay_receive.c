@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A waiting flight reads the file from the node that fetches it, into a scratch file for its own clients. It
  * stores nothing. It judges the file itself, and lets its clients finish only if its own SHA-256 equals the
- * one that the other node has verified: after a take-over, its bytes come from two nodes. */
+ * one that the other node has verified: after a take-over, its bytes come from two nodes.
+ *
+ * relay_connect opens the stream, and relay_pump passes each message (relay.h) to relay_take:
+ *
+ *   RELAY_HEAD    relay_first_head describes the file. After a new connection, relay_next_head compares it.
+ *   RELAY_BYTES   go into the scratch file
+ *   RELAY_END     has the SHA-256. Once the scratch file is written, relay_verify checks it. */
 #include <string.h>
 
 #include "pantera/base/clock.h"
@@ -29,6 +35,7 @@ void relay_connect(struct flight *f, uint64_t now_ms)
     struct relay *r = &f->relay;
     struct buf request;
 
+    /* Only a slow fetch of a file is worth a stream, and only while its bytes are still missing here. */
     if (f->order.document || f->order.date || !f->view.slow || f->view.good || r->only_waits || r->has_end)
         return;
     int node = fetch_claim_node(f->worker->reader, f->repo.id, f->order.file.path, 0);

@@ -1,6 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A flight writes its bytes into a nameless scratch file, which its followers read at their own pace.
- * The pool does the writing, one piece at a time. */
+ * The pool does the writing, one piece at a time:
+ *
+ *   1. scratch_add collects bytes in the flight's buffer `fill`, which begins at `fill_offset` of the file.
+ *   2. scratch_pump hands the buffer to a job, unless one is running. A small, fast file stays in memory.
+ *   3. scratch_write_run writes it. Bytes that arrive again after a reconnection are compared instead.
+ *   4. on_scratched adds the new bytes to `scratched`, the size of the file, and tells the followers.
+ *
+ * A flight *promises* the space that its file will still need, so that other flights do not count on it. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +20,7 @@
 #include "src/registry/index/result_file.h"
 #include "src/registry/proxy/flying.h"
 
-#define SCRATCH_FULL KIB(256)
+#define SCRATCH_FULL KIB(256) /* Upstream pauses while so many bytes wait in `fill`. */
 #define SLOW_TO_CLOSE MIB(16)
 enum { ROOM_WAIT_MS = 2000 }; /* In this time the node's cache gives way. */
 

@@ -1,7 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Chooses the edition of a download site's file that a client gets under a cooldown: the latest one that the
  * policy allows. A young edition is fetched and stored like any other, but not sent. Otherwise a file that
- * changes more often than the cooldown lasts would never advance. */
+ * changes more often than the cooldown lasts would never advance.
+ *
+ * An *edition* is one content of the file, and a *young* one is still in cooldown. *Companions* are a file
+ * and its checksums and signatures. edition_choose_by has these outcomes:
+ *
+ *   1. The latest edition is allowed: it is sent.
+ *   2. Otherwise a former edition is allowed: it is sent instead.
+ *   3. Otherwise a young edition is refused here, and one that upstream has withdrawn counts as missing.
+ *      Blocks are left to the caller. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -87,6 +95,7 @@ static bool is_blocked(const struct serve *s, const struct repo *proxy, struct w
     return entry_judge(s->worker->registry, proxy, entry, &why, &until_ms) != OK;
 }
 
+/* What the policy says about a stored copy. For a checksum, that is the verdict on its file. */
 struct standing {
     struct edition edition; /* the one that has the verdict */
     struct cooldown_verdict verdict;
@@ -141,6 +150,7 @@ static struct warm_entry *allowed_former_get(const struct serve *s, const struct
     return NULL;
 }
 
+/* edition_choose under a cooldown. `v` is the policy for the file. */
 static bool edition_choose_by(struct serve *s, const struct repo *proxy, const struct policy_view *v,
                               struct warm_entry **entry)
 {

@@ -1,7 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Checks a Range request that may resume a download which broke off before its digest was verified
  * (unverified.h). If the stored file begins with the bytes that were sent then, the download continues and
- * the note is deleted. Otherwise the client must begin again, because it would assemble a corrupt file. */
+ * the note is deleted. Otherwise the client must begin again, because it would assemble a corrupt file.
+ *
+ * A *note* has the size and the SHA-256 of the bytes that were sent. resume_is_in_doubt finds the next note
+ * that has not been cleared. For a stored file, these steps follow:
+ *
+ *     resume_compare → on_opened → on_digested → note_evaluate → serve_members, or the error 409 */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,6 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lets the format validate a response (pantera/registry/response.h). The sandbox reads the scratch file. If
- * there is none, it reads the stored object before that gets its name. */
+ * there is none, it reads the stored object before that gets its name.
+ *
+ *   1. validation_begin decides whether the response needs it. A known digest makes it unnecessary.
+ *   2. validation_accepts_start shows the format the first bytes of a file, which may already decide.
+ *   3. validation_is_over sends the whole body to the sandbox if the format is still undecided:
+ *      on_body_open → validate_run (pool) → on_validated → validation_end
+ *
+ * f->validation.result is ERR_AGAIN while the format is undecided. ERR_UPSTREAM means that the response is
+ * invalid, and ERR_NOT_FOUND that it is upstream's way of saying that the file is missing. */
 #include <stdlib.h>
 
 #include "pantera/base/log.h"

@@ -1,11 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A download costs one lookup in a table of tallies, by downloader and file. Each tally is in one queue:
+/* Records who has downloaded which version. Any worker notes a download (download_recorder_note), and one
+ * worker's timer sends the notes to the leader as *reports* (on_tick → report_propose → on_reported).
  *
- *   NEW → SETTLED ⇄ REPEATED
+ * A download costs one lookup in a table of *tallies*, by downloader and file. The table is split into
+ * shards, each with its own lock. A tally is in one of three queues:
+ *
+ *   NEW (never reported) → SETTLED (nothing to report) ⇄ REPEATED (downloaded again since its report)
  *
  * Only new tallies change who has a version, so they are all written within a second, and losing
  * one makes a gap in the record. Repeated ones change a count and a time. They are written at a low fixed
- * rate, however many packages are read, and give way if memory is short. */
+ * rate, however many packages are read, and give way if memory is short.
+ *
+ * A node that stops reports the rest: download_recorder_finish → on_finish → on_finish_tick → finish_end. */
 #include "pantera/registry/download_recorder.h"
 
 #include <limits.h>
@@ -55,12 +61,13 @@ static struct {
     uv_timer_t timer;
     struct proposal proposal;
     struct download_report downloads;
-    json_t *report; /* is proposed until it is acknowledged; or NULL */
-    _Atomic bool is_announcing;
-    bool is_proposing, has_backlog; /* of new tallies */
-    int64_t sequence;
-    uint64_t reported_ms, repeats_ms;
-    struct task finish, *finished;
+    json_t *report;             /* is proposed until it is acknowledged; or NULL */
+    _Atomic bool is_announcing; /* The first report has not had its result yet. */
+    bool is_proposing;
+    bool has_backlog;                 /* The last report had no room for all new tallies. */
+    int64_t sequence;                 /* the number of the last report */
+    uint64_t reported_ms, repeats_ms; /* the last report, and the last turn of the repeated tallies */
+    struct task finish, *finished;    /* begins the finish; is posted to finished_home after it */
     struct loop *finished_home;
     uint64_t deadline_ms; /* not 0: it is finishing */
 } recorder;
@@ -226,7 +233,9 @@ bool download_note_use(struct http_request *req, const struct repo *repo, const 
 
 struct batch {
     unsigned repeats; /* the most that one shard may add */
-    uint64_t now_ms, complete_ms, dropped_ms;
+    uint64_t now_ms;
+    uint64_t complete_ms; /* No new tally from before this time is still waiting. */
+    uint64_t dropped_ms;  /* the first loss in any shard; or 0 */
     bool has_backlog;
 };
 

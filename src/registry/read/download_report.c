@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The first download of a file is reported in words, and the leader replies with the id of its version. After
- * that, a download of the file takes a byte or two in its downloader's set, and costs the leader no lookup.
- * Until an upgrade is finished, the leader sends no ids, so every download is reported in words. */
+/* Packs a node's downloads into the arguments of download.record (download_report.h).
+ *
+ * The first download of a file is reported *in words*, with the texts of its downloader and its file. The
+ * leader replies with the id of its version (download_report_learn). After that, a download of the file takes
+ * a byte or two in its downloader's *set* of versions, and costs the leader no lookup. Until an upgrade is
+ * finished, the leader sends no ids, so every download is reported in words. */
 #include "src/registry/read/download_report.h"
 
 #include <stdlib.h>

@@ -1,10 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The cache of rows: repository and path → the rows of a file, or that there is no such file. An entry
- * is valid while its generations stay the same (gen.h), and lives until its last user releases it. A worker
- * has the entries that it has just used; the others are records that all workers share.
+ * is valid while its generations stay the same (gen.h), and lives until its last user releases it.
+ * entry_get looks in three places:
  *
- * A file is open while it is being sent. One that is soon opened again stays open, in a ring. A timer closes
- * those of stale entries, because a deleted file takes disk space while it is open. */
+ *   1. the worker's own *entries*, which it has just used
+ *   2. the *records* that all workers share. on_dropped packs an entry into one (warm_record.c). A record
+ *      that has only a stamp says that there is no such file.
+ *   3. the replica (entry_load)
+ *
+ * A file is open while it is being sent. One that is soon opened again stays open, in a *ring*. A timer
+ * closes those of stale entries (warm_sweep), because a deleted file takes disk space while it is open. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -24,7 +29,8 @@ enum { DESCRIPTORS_MAX = 1024 };
 struct warm {
     struct cache files;
     struct arena scratch;
-    unsigned opens, ring_size, ring_next;
+    unsigned opens; /* counts the opened files; an entry's open_number is the count at its last opening */
+    unsigned ring_size, ring_next;
     struct warm_entry *ring[]; /* each with a reference; or NULL */
 };
 
@@ -41,13 +47,13 @@ void warm_release(struct warm_entry *e)
 {
     check(e->refs > 0);
     unsigned of_cache = e->cached.bytes ? 1 : 0;
-    if (--e->refs == of_cache)
+    if (--e->refs == of_cache) /* No user is left, and the ring does not have it. */
         entry_close(e);
     if (e->refs == 0)
         free(e);
 }
 
-/* Grows whenever something is learned about the file. Never 0. */
+/* Grows whenever something is learned about the file, which makes its record outdated. Never 0. */
 static uint64_t entry_progress(const struct warm_entry *e)
 {
     return 1 + e->allowed_stamp + e->ripe_stamp + e->confirmed_ms + (uint64_t)e->downloaded +

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Passes orders to collect parts on to the collector (pantera/registry/parts.h). */
+/* Helps formats and the API to delete images (pantera/registry/parts.h). It has three small jobs:
+ *
+ *   1. It answers two questions about a file from the metadata.
+ *   2. It warns a user who deletes an image that workloads still need.
+ *   3. It passes orders to collect unused *parts*, such as layers, on to the collector. That is in a higher
+ *      layer (src/jobs/retention), and registers itself here. */
 #include "pantera/registry/parts.h"
 
 #include <string.h>
@@ -80,7 +85,7 @@ void parts_collect_for_request(struct worker *w, const struct parts_order *order
 
     if (!the_collector ||
         retention_files_exceed(w->reader, order->repo.id, order->package, AWAITED_FILES_MAX))
-        queued.done = NULL;
+        queued.done = NULL; /* The client does not wait for the collection, and gets its answer below. */
     if (the_collector)
         parts_collect(w, &queued);
     if (!queued.done)

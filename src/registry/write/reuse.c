@@ -42,9 +42,15 @@ bool registry_is_damaged(struct http_request *req, const struct repo *repo, cons
            object_is_damaged(worker_of(req), row.key);
 }
 
-static void use_note(struct http_request *req, const struct repo *repo, const char *path, bool renews,
+enum reuse_kind {
+    USE_CLAIMS, /* An unfinished push relies on the file. */
+    USE_RENEWS, /* The file gets the date of a new upload. */
+};
+
+static void use_note(struct http_request *req, const struct repo *repo, const char *path, enum reuse_kind use,
                      registry_reuse_cb *done, void *arg)
 {
+    bool renews = use == USE_RENEWS;
     struct reuse *reuse = task_new(sizeof *reuse, req, NULL);
     struct commit *c = commit_new(worker_of(req), repo, NULL);
 
@@ -64,7 +70,7 @@ bool registry_reuse(struct http_request *req, const struct repo *repo, const cha
 
     if (!download_is_use(req) || artifact_get(w->reader, &req->arena, repo->id, path, &row) != OK)
         return false;
-    use_note(req, repo, path, false, done, arg);
+    use_note(req, repo, path, USE_CLAIMS, done, arg);
     return true;
 }
 
@@ -76,6 +82,6 @@ bool registry_renew(struct http_request *req, const struct repo *repo, const cha
     if (!download_is_use(req) ||
         artifact_get(worker_of(req)->reader, &req->arena, repo->id, path, &row) != OK)
         return false;
-    use_note(req, repo, path, true, done, arg);
+    use_note(req, repo, path, USE_RENEWS, done, arg);
     return true;
 }

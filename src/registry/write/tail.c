@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decides when a change is appended to a document's tail, and when the document is rewritten.
+ * The document is a hosted index. Its *tail* has the latest entries as rows of the replica, so that a publish
+ * need not store the whole object again. Readers merge the two (tail_merge).
  *
  * A tail may grow to an eighth of the stored object. The next change then rewrites the whole document, so all
  * rewrites together cost about nine times the document's final size. The same rule keeps short documents out
