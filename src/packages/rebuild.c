@@ -1,12 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/rebuild.c: computes one lost file again (pantera/packages/rebuild.h).
+/* Computes one lost file again, usually an index, from the other files (pantera/packages/rebuild.h).
  *
- *   PLAN → LIST → CHOOSE → REPLAY → FINISH → NOTE → STORE   LIST             waits for turns of the loop
- *     ↓                                                     CHOOSE, FINISH   wait for a pool thread
- *   suite_reset.c                                           REPLAY           replay.c
- *                                                           NOTE, STORE      wait for store and cluster
+ *   PLAN     on_start asks the format which folders have the facts. An index of the whole repository goes to
+ *            suite_reset.c instead.
+ *   LIST     reads the rows of those folders, some in each turn of the loop
+ *   CHOOSE   on the pool: turns the files into uploads, oldest first
+ *   REPLAY   replay.c applies each upload to `result`
+ *   FINISH   on the pool: the format completes the result, which is compared with the lost file's digest
+ *   NOTE     stores what could not be recovered, as hidden files without content (*records*)
+ *   STORE    replaces the lost file
  *
- * To list a file again, the same steps replay only its upload, and begin with the present index.
+ * The sections below come in the reverse order. A *relisting* adds one file back to an index that still
+ * exists. The same steps then replay only its upload, and begin with the present index.
  *
  * Nothing is locked. Each change of a package's files also changes its index, so the condition that the
  * index still has the lost bytes makes STORE fail if the rows were out of date. */
@@ -140,9 +145,12 @@ static void on_stored(enum err e, const struct why *why, void *arg)
 static void result_store(struct rebuilding *b)
 {
     struct rebuild *r = &b->rebuild;
-    const char *data = b->result.length ? b->result.data : r->lost.size ? NULL : "";
-    const struct repo *repo = rebuilding_repo(b);
+    const char *data = b->result.data;
 
+    if (b->result.length == 0) /* Without a result, the file is deleted, unless it was empty before too. */
+        data = r->lost.size ? NULL : "";
+
+    const struct repo *repo = rebuilding_repo(b);
     if (repo)
         registry_repair(b->worker, repo, &r->lost, data, b->result.length,
                         suite_kind_of(repo) ? releases_package(&r->arena, r->lost.path) : NULL, on_stored, b);
@@ -250,7 +258,7 @@ void rebuilding_replayed(struct rebuilding *b)
 {
     if (b->relisting.file && !b->has_changed)
         rebuilding_end(b, OK, NULL);
-    else if (b->relisting.is_dry_run)
+    else if (b->relisting.is_dry_run) /* ERR_AGAIN tells the caller that the index lacks the file. */
         rebuilding_end(b, ERR_AGAIN, NULL);
     else
         work_submit_to(WORK_LARGE_UPLOADS, &b->work, &b->worker->loop, finish, on_finished);
@@ -356,7 +364,7 @@ static void on_start(struct task *task)
 
     if (!repo)
         return;
-    if (!lost_file_get(b))
+    if (!lost_file_get(b)) /* It has been replaced or deleted meanwhile. */
         rebuilding_end(b, OK, NULL);
     else if (r->lost.hidden && !r->lost.size) /* a note or a mark: the row is all that matters */
         result_store(b);

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Chooses the dates that an index of one package needs (pantera/packages/undated.h). */
+/* Chooses the dates that an index of one package needs (pantera/packages/undated.h). Each date costs a
+ * request to upstream. The registry calls these functions in rounds: they write the files to ask about into
+ * `ret` and return their number, and the next call finds the answers in the source (document_date_find).
+ *
+ * A *line* is a series of versions such as 1.4.x (lines.c). A round asks about at most one version of each
+ * line, from the highest down. A line is finished once a version is old enough for the cooldown. */
 #include "pantera/packages/undated.h"
 
 #include <string.h>
@@ -10,8 +15,8 @@
 #include "pantera/registry/undated.h"
 
 enum {
-    DATELESS_MAX = 2, /* If so many versions of a line lack Last-Modified, the others do too. */
-    FURTHER_FILES = 16,
+    DATELESS_MAX = 2,   /* If so many versions of a line lack Last-Modified, the others do too. */
+    FURTHER_FILES = 16, /* that are dated in addition to the first file of each version */
 };
 
 void undated_add(struct undated_files *files, struct arena *a, const char *version, const char *path)
@@ -25,7 +30,8 @@ static bool begins_version(const struct undated_files *files, unsigned i)
     return i == 0 || strcmp(files->list[i - 1].version, files->list[i].version) != 0;
 }
 
-/* `i` is the version's first file. A stored file has a date already, but only for itself. */
+/* True if the version's date can change a verdict. `i` is its first file. A stored file has a date already,
+ * but only for itself, so that is not enough if the version has several files. */
 static bool needs_date(const struct document_source *s, const struct undated_files *files, unsigned i)
 {
     const char *version = files->list[i].version;
@@ -54,8 +60,8 @@ unsigned undated_choose_versions(const struct document_source *s, struct undated
         const struct document_date *date = document_date_find(s, version);
         if (!date) {
             ret[count++] = files->list[i];
-            skips_line = true; /* until the next call */
-        } else if (date->released_ms <= 0) {
+            skips_line = true;               /* until the next call */
+        } else if (date->released_ms <= 0) { /* Upstream was asked, and gave no date. */
             skips_line = ++dateless == DATELESS_MAX;
         } else {
             skips_line = policy_suppose(s->policy, version, date->released_ms).allowed;

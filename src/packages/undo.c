@@ -3,6 +3,11 @@
  *
  *   GATHER the next versions that share a commit → RESTORE them → GATHER …, until the step is long enough
  *
+ * A *step* is the work of one request. It looks at one *page* of the deletion's files, and its result says
+ * where the next step begins. A *unit* is one version with its files, and a *batch* is the units of one
+ * commit. An *obstacle* is the reason why a version cannot come back. undo_continue and on_restored form the
+ * loop, and step_end answers.
+ *
  * Versions come back in the reverse order of their deletion, so each kept index meets the state that it was
  * replaced by, and tags return to where they were. Images go from the top down instead, in three passes:
  * tags, which bring their images, then the remaining manifests, then the layers that no image has needed. */
@@ -27,8 +32,8 @@ struct unit {
     struct undone_version *report;
     struct deleted_row *rows;
     unsigned count;
-    const char *package; /* NULL: the deletion has changed no index for it */
-    struct deleted_row index;
+    const char *package;      /* NULL: the deletion has changed no index for it */
+    struct deleted_row index; /* the package's index as it was before the deletion */
 };
 
 struct undo { /* the request's memory */
@@ -88,7 +93,8 @@ static const char *file_take(struct undo *u, const struct deletion_file *file, s
     return NULL;
 }
 
-/* Finds the index that listed the version. The package's name is one of the folders above its files. */
+/* Finds the index that listed the version, and returns an obstacle or NULL. The package's name is one of the
+ * folders above its files. */
 static const char *index_find(struct undo *u, const struct deletion_file *first, struct unit *unit)
 {
     const struct package_model *model = package_model(u->type);
@@ -262,7 +268,7 @@ static void on_restored(struct http_request *req, enum err e, const struct why *
         u->done(req, e, why, &u->result);
         return;
     }
-    if (e != OK) {
+    if (e != OK) { /* A single version is skipped. A batch is tried again, one version at a time. */
         u->row_at = u->row_count;
         u->goes_singly = true;
         if (is_single)

@@ -8,7 +8,12 @@
  *   NEEDS  waits on the file that names the version's dependencies
  *   GATE   waits on the format's rule (copy_plan.admit) and on the findings of the contents
  *   STORE  for each item: waits on new documents, and on bytes that go into another store
- *   INDEX  waits on the indexes of whole repositories (suite.h) */
+ *   INDEX  waits on the indexes of whole repositories (suite.h)
+ *
+ * The sections below come in the reverse order. A *try* is one pass through these states. An *item* is a file
+ * of the plan, and its *step* has one *side* for the source and one for the target (copying.h). A *document*
+ * is an index that lists versions, so it is merged instead of copied. A *followed* file, such as a manifest,
+ * names further files. A file is *held* if the target keeps the one that it has. */
 #include <string.h>
 
 #include "pantera/base/text.h"
@@ -117,11 +122,10 @@ static void document_commit(struct commit *commit, const char *path, const struc
 static void file_commit(struct commit *commit, const struct step *s, const struct repo *from)
 {
     const struct copy_item *item = &s->item;
-    bool named = item->name || strcmp(item->path, item->to) == 0; /* else the new path tells the name */
+    /* If the file gets another path, that path tells the name. */
+    const char *kept_name = strcmp(item->path, item->to) == 0 ? s->file.name : NULL;
     struct commit_what what = { .content_type = s->file.content_type,
-                                .name = item->name ? item->name
-                                        : named    ? s->file.name
-                                                   : NULL,
+                                .name = item->name ? item->name : kept_name,
                                 .version = item->version ? item->version : s->file.version,
                                 .hidden = s->file.hidden && !from->settings->build_cache,
                                 .if_sha256 = s->target.sha256 };
@@ -136,6 +140,7 @@ static void file_commit(struct commit *commit, const struct step *s, const struc
         commit_inherit(commit, item->to, from, &s->file);
 }
 
+/* The second half of a move: the changes to the source. */
 static struct commit *removal_of(struct copying *c, const struct repo *from)
 {
     struct commit *commit = commit_new(c->task.worker, from, c->task.req);
@@ -248,6 +253,7 @@ static bool entries_differ(const struct step *s)
     return s->item.includes && *s->target.sha256 && strcmp(s->source.sha256, s->target.sha256) != 0;
 }
 
+/* The source's file replaces the target's only if that is allowed, adds entries, and loses none. */
 static void entries_compare(struct step *s)
 {
     if (s->item.includes(s->target.data, s->source.data))

@@ -1,6 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Changes the documents of a copy with the functions for restores and deletions. The
- * target restores the version from the source's document. For a move, the source deletes the files. */
+/* Changes the documents of a copy, such as a package's list of versions. It reuses the format's functions for
+ * restores and deletions:
+ *
+ *   target_change   "restores" the version into the target's document, from the source's document
+ *   source_change   for a move, "deletes" the version's files from the source's document
+ *
+ * Those functions take an upload, so c->change is one that is never committed. They list the files that they
+ * would restore or delete in its `deleted`, from where this file passes them on to the copy. */
 #include <string.h>
 
 #include "pantera/base/budget.h"
@@ -25,7 +31,7 @@ static enum err side_change(struct copying *c, struct side *side, const struct p
         side->new_data = out.length ? arena_strndup(c->plan.arena, out.data, out.length) : NULL;
     }
     buf_free(&out);
-    return e == ERR_AGAIN ? OK : e;
+    return e == ERR_AGAIN ? OK : e; /* AGAIN: the document needs no change */
 }
 
 static enum err target_change(struct copying *c, struct step *s, const char *const *files, unsigned count)
@@ -69,7 +75,8 @@ static enum err source_change(struct copying *c, struct step *s, const char *con
     p->deleted_count = 0;
     p->upload.format = &r;
     p->upload.document = s->item.path;
-    s->source.changes = !removal;
+    s->source.changes = !removal; /* A change without new data deletes the whole document. */
+    /* One call can remove several files. The loop ends early if nothing is left of the document. */
     for (unsigned i = 0; removal && !e && i < count && (!s->source.changes || s->source.new_data); i++)
         if (!is_removed(p, r.path = files[i]))
             e = side_change(c, &s->source, removal);

@@ -3,7 +3,8 @@
  *
  *   document  records, each a u32 size and then:
  *   record    u32 damaged entries so far; the blobs: first damage, failure, entries, text, packed text
- *   entry     u32 size of its text, u64 date; the strings: package, version, key, path of a download */
+ *   entry     u32 size of its text, u64 date; the strings: package, version, key, a download's path and
+ *             digest */
 #include "src/packages/suite/suite_blocks.h"
 
 #include <string.h>

@@ -7,7 +7,7 @@
 #include "src/packages/suite/suite_build.h"
 
 struct catch_up {
-    unsigned builds;
+    unsigned builds;  /* that this run has started, and that have not ended */
     bool leaves_some; /* to their uploaders, or to a build that runs already */
     enum err err;
     struct why why;
@@ -22,7 +22,7 @@ static void catch_up_end(struct periodic_run *run)
 
     if (c->err)
         periodic_fail(run, c->err, &c->why);
-    else if (c->leaves_some && run->failures)
+    else if (c->leaves_some && run->failures) /* This run does not show that the earlier failure is over. */
         periodic_skip(run);
     else
         periodic_done(run);

@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the indexes that one repository's root document names. */
+/* Reads the indexes of one member of a group or proxy (suite_member.h). A *root* document, such as Release or
+ * repomd.xml, names the indexes, which are its *parts*. A *joint* (struct suite_joint) has the format's
+ * functions for both. Callers go through these steps:
+ *
+ *   1. suite_member_documents and suite_member_signature tell the registry which parts to load.
+ *   2. suite_member_verify checks the root's signature, if the remote has a public key.
+ *   3. suite_member_read pairs the loaded parts with the root's list, and drops those that a mirror omits.
+ *   4. suite_member_text reads a part as one text, and suite_reader_* read it entry by entry. */
 #include "src/packages/suite/suite_member.h"
 
 #include <string.h>
@@ -44,6 +51,7 @@ const char *suite_unpacked_name(struct arena *a, const char *name)
 
 bool suite_has_entries(const struct suite_joint *j, const char *index)
 {
+    /* An index without entries is one for which the format's `frame` gives no opening text. */
     const char *before = "x", *after;
 
     if (j->suite->frame)

@@ -1,6 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Answers requests for the repository-wide indexes of proxies and groups. suite_join.c merges the members'
- * indexes; this file collects its other inputs, and passes them as lines in `document.variant`. */
+ * indexes; this file collects its other inputs, and passes them as lines in `document.variant`:
+ *
+ *   1. `wanted`, by which the format chooses the indexes
+ *   2. the names of the repository and of its members
+ *   3. the packages of all hosted members, which hide upstream's packages of the same name
+ *   4. the rules for names (registry_name_rules)
+ *
+ * suite_joint_get writes the first two. on_names then runs once for each hosted member, and finally requests
+ * the merged document. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -101,8 +109,9 @@ static const struct document_kind names_kind = { .name = "suite-names",
 
 /* --- requests --- */
 
-struct asking {                    /* the request's memory */
-    struct repo_ref repo, *hosted; /* the members whose names are still missing */
+struct joint_request {       /* the request's memory */
+    struct repo_ref repo;    /* the requested one */
+    struct repo_ref *hosted; /* the members whose names are still missing */
     unsigned hosted_count;
     struct strbuf variant;
     struct document document;
@@ -124,8 +133,9 @@ static void order_add(const struct repo *repo, struct strbuf *ret)
 static void on_names(struct http_request *req, enum err e, const struct why *why, const char *names,
                      size_t size, void *arg)
 {
-    struct asking *k = arg;
+    struct joint_request *k = arg;
     struct registry *r = worker_of(req)->registry;
+    /* the next hosted member or, after the last one, the requested repository */
     const struct repo *repo = repo_ref_get(r, k->hosted_count ? &k->hosted[k->hosted_count - 1] : &k->repo);
 
     if ((e && e != ERR_NOT_FOUND) || !repo) {
@@ -149,9 +159,9 @@ void suite_joint_get(struct http_request *req, const struct repo *repo, const st
 {
     struct arena *a = &req->arena;
     struct registry *r = worker_of(req)->registry;
-    struct asking *k = arena_alloc(a, sizeof *k);
+    struct joint_request *k = arena_alloc(a, sizeof *k);
 
-    *k = (struct asking){
+    *k = (struct joint_request){
         .repo = repo_ref_of(repo),
         .variant = strbuf_in(a),
         .document = { .kind = &j->document,
@@ -168,7 +178,7 @@ void suite_joint_get(struct http_request *req, const struct repo *repo, const st
         k->hosted = arena_grow(a, k->hosted, k->hosted_count, sizeof *k->hosted);
         k->hosted[k->hosted_count++] = repo_ref_of(*hosted);
     }
-    on_names(req, OK, &(struct why){ "" }, "", 0, k);
+    on_names(req, OK, &(struct why){ "" }, "", 0, k); /* adds nothing, and asks the first member */
 }
 
 void suite_empty_get(struct http_request *req, const struct repo *repo, const struct suite_joint *j,
