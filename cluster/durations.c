@@ -2,7 +2,11 @@
 /* Remembers how long this node's promises and the leaders' leases last (lease.c). Settings differ between
  * nodes, and change with a restart, so both durations are kept in a file. A longer one is stored before
  * anybody relies on it. A shorter one replaces it only when the longer promises or leases have ended. While
- * all nodes have the same settings, the file is written once. */
+ * all nodes have the same settings, the file is written once.
+ *
+ * A *promise* binds a node to vote for no other leader, for its election_ms. A *lease* lets a node answer
+ * reads, for the leader's lease_ms. durations_step copies the `longest` ones that may still run to the file,
+ * and `stored` is what the file is known to have. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -101,6 +105,7 @@ void durations_step(struct cluster *c)
 
     if (c->alone || c->stopping || d->is_writing || clock_mono_ms() < d->retry_at_ms)
         return;
+    /* By then, all promises from before the restart have ended. */
     if (clock_mono_us() >= c->started_us + at_most_us(d->longest.promise_ms))
         d->longest.promise_ms = c->options->election_ms;
     /* The node's own lease_ms is stored ahead, so that it need not wait for the disk when it is elected. */

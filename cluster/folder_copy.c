@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A folder holds this node's data if its node.json (identity.c) names this cluster and this node. */
+/* Finds out whether a path lies in a copy of this node's data folder (pantera/cluster/folder_copy.h). A
+ * folder holds this node's data if its node.json (identity.c) names this cluster and this node. */
 #include "pantera/cluster/folder_copy.h"
 
 #include <libgen.h>
@@ -16,6 +17,7 @@ static bool holds_this_node(const struct cluster *c, struct arena *a, const char
            json_integer_value(json_object_get(node, "id")) == cluster_node_id(c);
 }
 
+/* The nearest such folder at or above `path`, or NULL. */
 static const char *data_folder_around(const struct cluster *c, struct arena *a, const char *path)
 {
     while (!holds_this_node(c, a, path)) {

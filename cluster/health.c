@@ -2,7 +2,15 @@
 /* Which members answer, and which stand aside. A member stands aside if its replica is wrong, or if its disk
  * is low while a majority has room. It then gets no lease, so load balancers avoid it and no write waits for
  * it. A leader in that condition hands over, and so does one that makes too little progress or has lost a
- * storage (dependencies.c). */
+ * storage (dependencies.c).
+ *
+ * The file's other words about a member:
+ *
+ *   answers    it has joined, is connected, has been heard recently, and gets the log
+ *   sound      a voter that answers, does not stand aside, is not stalled, and has no sign of a bad replica
+ *   keeps up   it is less than a second behind (progress.c)
+ *
+ * health_step runs the checks of replicas (damage.c, agreement.c, compare.c), and then hand_over_if_unfit. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,7 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Recovers a node that has a replica but no matching raft log. That happens if the node was about to fetch
  * a copy when the other members were lost, or if the operator has removed a damaged log. The node starts a
- * new log from that replica, as after a restore. recover.c then does the rest. */
+ * new log from that replica, as after a restore. recover.c then does the rest.
+ *
+ * This runs at the start, before the replica is opened, so the node's state is what its data folder contains:
+ *
+ *   recover         a marker: the operator has ordered a recovery (recover.c)
+ *   node.json       the node's identity (identity.c)
+ *   raft/           the log
+ *   resync          a marker: the node must fetch a copy of the replica before it runs raft (resync.c)
+ *   META_DIVERGED   a marker: the replica does not match the cluster's log (history.c)
+ *   LEFT_FILE and ASIDE_FILE
+ *                   the former node.json and replica of a node that has *left*, to join again with an empty
+ *                   folder, and has no copy yet (history.c). The recovery moves both back. */
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
@@ -15,7 +26,7 @@ bool new_log_is_needed(const struct cluster_options *o)
     if (history_has_left(o))
         return true;
     if (!folder_has(o, "node.json") || folder_replica_is_blank(o, META_FILE))
-        return false;
+        return false; /* There is nothing to start a log from. */
     return !folder_has(o, "raft") || folder_has(o, "resync") || folder_has(o, META_DIVERGED);
 }
 
@@ -47,8 +58,8 @@ void new_log_if_asked(struct cluster *c)
     folder_drop(o, META_DIVERGED);
     c->diverged = c->log_is_damaged = false;
     identity_load(c);
-    c->recoveries++; /* once more than recover.c, because this node may have missed a recovery */
-    identity_found(c);
+    c->recoveries++;   /* once more than recover.c, because this node may have missed a recovery */
+    identity_found(c); /* lets raft bootstrap the new log */
     log_warn("cluster",
              "starting a new log from this node's replica; any changes missing from the replica are lost");
 }

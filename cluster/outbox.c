@@ -4,7 +4,14 @@
  * The outbox is only in memory. After a start, raft repeats the entries since its last snapshot, and those
  * fill it again. It never assumes that it is complete: the chain of its entries must lead to that of the
  * replica. This one check finds entries that were dropped, that came in a copy, or that the replica
- * skipped. */
+ * skipped.
+ *
+ *   1. outbox_applied adds each entry. Beyond OUTBOX_BYTES, the oldest ones are dropped.
+ *   2. outbox_lend gives the leader's shipper a *shipment*: the next entries that a majority has applied.
+ *   3. outbox_report notes how far the backup has come, and drops the entries up to there.
+ *   4. outbox_step sends that report to the followers, where outbox_told passes it to outbox_report.
+ *
+ * An entry is *urgent* unless it is mere bookkeeping. Only urgent entries count towards the backup's lag. */
 #include "pantera/cluster/outbox.h"
 
 #include <pthread.h>
@@ -27,14 +34,15 @@ struct kept {
 };
 
 struct outbox {
-    atomic_bool is_wanted, has_news;
+    atomic_bool is_wanted;      /* It is false while nobody needs the entries (outbox_want). */
+    atomic_bool has_news;       /* The report has changed since the followers were told. */
     _Atomic uint64_t confirmed; /* A majority has applied the entries up to this one. */
     uint64_t tell_at_ms;        /* Only the cluster thread uses this time. */
 
     pthread_mutex_t lock; /* The lock guards the members below. */
     struct kept *first, **end;
     size_t count, bytes;
-    struct meta_history head;
+    struct meta_history head; /* the replica's last entry and chain */
     struct shipping_report report;
     struct meta_history dropped; /* This is the first urgent entry that left before it was shipped. */
 };

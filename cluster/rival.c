@@ -110,6 +110,7 @@ static void rejection_store(struct cluster *c, int id, bool rejects)
 
 /* --- the decision --- */
 
+/* Logs the reason, and returns false. rival_reject also records the rejection in a file. */
 static bool rival_refuse(struct cluster *c, struct peer *p)
 {
     return refuse_peer(c, p, LOG_ERROR,
@@ -135,13 +136,15 @@ static bool is_our_restore(struct cluster *c, const struct hello *h)
     return h->may_be_restored && c->replica.schema >= V0_1 && meta_unused(c->reader, &why) == OK;
 }
 
+/* Returns true if the peer's HELLO may be accepted, and false if its connection must close. history_diverged
+ * does not return. */
 bool rival_check(struct cluster *c, struct peer *p, const struct hello *h)
 {
     struct rivalry *r = &c->rivalry;
     uint64_t now = clock_mono_us();
     bool was_rejected = is_rejected(c, p->id);
 
-    if (h->recoveries <= c->recoveries) {
+    if (h->recoveries <= c->recoveries) { /* The peer is no rival. */
         if (was_rejected)
             rejection_store(c, p->id, false);
         return true;
@@ -159,6 +162,6 @@ bool rival_check(struct cluster *c, struct peer *p, const struct hello *h)
     if (is_lost || is_our_restore(c, h))
         history_diverged(c, "this node was left out when the cluster was recovered");
     if (r->majority_us < r->first_met_us + BACKLOG_US)
-        return false;
+        return false; /* still undecided: no sign of a majority since the rival appeared */
     return rival_reject(c, p);
 }

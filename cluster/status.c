@@ -3,7 +3,11 @@
  * the leader for the status, and reports its own view only if no leader answers. A member without a lease
  * asks the same question, to log the reason.
  *
- * The question is an ordinary forwarded command, which leaders of earlier releases answer too. */
+ *   for a client   status_command → query_send → on_answered → command_answer
+ *   for the log    status_step    → query_send → on_answered → exclusion_log
+ *
+ * The question is an ordinary forwarded command, which leaders of earlier releases answer too. So it passes
+ * through status_command itself, on this node and then on the leader. */
 #include "cluster/status.h"
 
 #include <stdio.h>

@@ -6,7 +6,14 @@
  *   a copy arrives (resync.c)        → the suspect becomes ASIDE_FILE
  *
  * The node prefers its own replica, because that is one more witness (witness.c). Only an operator's recovery
- * brings an outvoted replica back. Files move only at a start, and a crash may interrupt each move. */
+ * brings an outvoted replica back. Files move only at a start, and a crash may interrupt each move.
+ *
+ * Each change of state is therefore a marker file and a restart. suspect_begin reads the markers:
+ *
+ *   FAILED_MARKER     move the replica into the folder
+ *   OUTVOTED_MARKER   the reason was not an error, but rows that differ from the majority's (compare.c)
+ *   "resync"          a copy is wanted. Once this marker is gone, the copy has arrived.
+ *   PASSED_MARKER     move the suspect back */
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -33,7 +40,7 @@ enum {
     RETURNS_UNTIL_DISTRUST = 3, /* inspections miss some damage, such as a lost column */
 };
 
-/* --- the order --- */
+/* --- giving up the replica --- */
 
 void suspect_on_failure(const char *dir)
 {
@@ -119,6 +126,7 @@ static void failed_replica_remove(struct cluster *c)
     folder_sync(c->options);
 }
 
+/* Begins to wait, on a blank replica, for an inspection or a copy. */
 static void wait_begin(struct cluster *c)
 {
     struct suspect *s = &c->suspect;
