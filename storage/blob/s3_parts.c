@@ -1,8 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The buffers that hold the parts of an upload.
+/* The buffers that hold the parts of an upload. take_pending copies the caller's bytes into the part that is
+ * being filled, and closes it when it is full. s3_put.c sends the closed parts.
  *
- * A part that outgrows WINDOW_BYTES reserves its memory. If the node has none, the part goes through that
- * window into a file. It returns into memory when it can be sent, so no upload waits for another's client. */
+ * A part that outgrows WINDOW_BYTES reserves its memory. If the node has none, the part is *spooled*: it goes
+ * through a *window* of that size into a file. It returns into memory when it can be sent, so no upload waits
+ * for another's client. spool_step takes one of three steps, and each ends in spooling_end:
+ *
+ *   the window is full                      window_write appends it to the file
+ *   the part can be sent, and gets memory   part_load reads the file back
+ *   the part can be sent, but gets none     try again after MEMORY_POLL_MS */
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -77,7 +83,7 @@ struct part *part_in(struct s3_put *u, enum part_state state)
 /* The part that is being filled, or a new one; NULL: wait until one has been sent. */
 struct part *part_to_fill(struct s3_put *u)
 {
-    struct part *p = part_in(u, PART_FILLING), *held = NULL;
+    struct part *p = part_in(u, PART_FILLING), *held = NULL; /* held: any buffer that is in use */
     if (p)
         return p;
     if (u->spooled)

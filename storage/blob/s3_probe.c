@@ -1,7 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Probes a bucket while it is watched (blob_watch), so that a node knows the bucket's health without traffic.
  * A probe is one attempt to read an object that does not exist. "NoSuchKey" proves that the bucket is there
- * and accepts the credentials. health.c draws the conclusions, and says when the next probe is due. */
+ * and accepts the credentials. health.c draws the conclusions, and says when the next probe is due.
+ *
+ *     probe_begin → on_answered → probe_end → after a pause, probe_begin
+ *
+ * After "AccessDenied", s3_denied.c may first have to find out what that means (on_inquired). If no answer
+ * comes in time, on_deadline reports the failure and cancels the call, and probe_end reports nothing more. */
 #include <stdlib.h>
 
 #include "pantera/base/clock.h"

@@ -1,6 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Implements ETags, dry runs and marks for the objects of the configuration. A mark names the source that
- * manages an object. See pantera/meta/config_object.h. */
+/* Implements ETags, dry runs and marks for the objects of the configuration. A *tag* is the ETag of an
+ * object's state. A *mark* names the source that manages it. See pantera/meta/config_object.h.
+ *
+ * config_object_change wraps an operation that has the argument `_object`:
+ *
+ *   1. It reads the object's tag, runs the operation, and compares If-Match with that tag.
+ *   2. It reads the object again. change_settle updates the mark, and names the change.
+ *   3. It has the operation rolled back after a dry run, or if nothing has changed. */
 #include "pantera/meta/config_object.h"
 
 #include <stdlib.h>
@@ -270,7 +276,7 @@ enum err config_object_change(struct txn *t, meta_op *run, const json_t *args, j
     if (!name)
         name = arena_printf(&t->arena, "%lld", (long long)arg_int(*ret_result, "id", 0));
     if (json_flag_at(*ret_result, "replaced"))
-        before.tag = "";
+        before.tag = ""; /* The object existed, so this is an update and not a creation. */
     struct config_object after = object_read(t, &t->arena, kind, name);
     const char *change = change_settle(t, request, &before, &after);
     t->is_discarded = is_dry_run || (strcmp(change, "none") == 0 && !json_flag_at(*ret_result, "resumed") &&

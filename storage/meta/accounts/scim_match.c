@@ -1,6 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds the account that a SCIM record is about. An ID always wins. A name counts only for an account that
- * has no record, and only once, so that later changes of the name do not matter. */
+ * has no record, and only once, so that later changes of the name do not matter.
+ *
+ * A *record* is what a provider has announced about a person, and its *ID* is the attribute externalId. The
+ * column scim_user.user has the matched account. Three events can set it:
+ *
+ *   scim_account_match   a record is stored
+ *   scim_signed_in       a user signs in, which may show the account's ID for the first time
+ *   scim_relinked        an account gets a new identity at the provider */
 #include "pantera/base/json.h"
 #include "pantera/meta/accounts/provider.h"
 #include "storage/meta/accounts/scim_account.h"

@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Derives an account's state from the present SCIM records, and applies that state. */
+/* Derives an account's state from the present SCIM records, and applies that state. A *record* is what a
+ * provider has announced about a person (pantera/meta/accounts/scim.h).
+ *
+ *   1. standing_at counts one provider's records of the account: those with its ID, or else those that were
+ *      matched by name. One active record is enough, unless the active ones are stale.
+ *   2. scim_account_state combines the providers. One that has deactivated the account is enough.
+ *   3. An account is *unsettled* if it must be disabled, or enabled again, to agree with that state.
+ *      scim_account_settle does so. scim_disabled lists the accounts that SCIM itself has disabled. */
 #include "pantera/base/json.h"
 #include "pantera/meta/accounts/scim.h"
 #include "storage/meta/accounts/admin.h"

@@ -1,5 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Stores OSV records, and the blocks of those that are about malware. */
+/* Stores OSV records, and the blocks of those that are about malware. records_import takes each record
+ * through these steps:
+ *
+ *   1. record_counts decides whether it may replace the stored *copy* with the same id.
+ *   2. record_store replaces that copy. The new one gets the next *revision*, by which match.c finds it.
+ *   3. feed_blocks_replace updates its blocks. Records whose aliases are malware get theirs at the end
+ *      (alias_blocks.c).
+ *
+ * A *source* is where records come from. It is *followed* if the leader reads it regularly. */
 #include <string.h>
 
 #include "pantera/base/json.h"

@@ -1,6 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A source covers a family if it was read to its end, and has a vulnerability of that ecosystem alone. A
- * record of several ecosystems is in the feed of each, so it does not show what the feed is meant for. */
+/* Tells whether the advisories can be relied on for a *family* of packages, such as npm: whether any source
+ * covers it, and whether the sources are up to date. The leader reads a *followed* source regularly. Others
+ * were imported by hand, or are no longer followed.
+ *
+ * A source *covers* a family if it was read to its end, and has a vulnerability of that ecosystem alone. A
+ * record of several ecosystems is in the feed of each, so it does not show what the feed is meant for. The
+ * table advisory_coverage has a row for each record that does.
+ *
+ * A source is *overdue* if its update is three days late, and *quiet* if its newest record is 30 days old. */
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/meta/advisories/advisory.h"

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads advisories, and merges the records that are aliases of each other into findings. */
+/* Reads advisories, and merges the records that are aliases of each other into findings. A *record* is one
+ * OSV document. A *finding* is what a record and its aliases say about one package.
+ *
+ * All lookups end in findings_append, which reads the rows of one package. The first row of a finding begins
+ * a *draft*, to which aliases_merge adds the texts and the highest rating. draft_extend then adds the
+ * versions and fixes of each row. */
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -74,7 +79,8 @@ const char *finding_first_fix(struct arena *a, const struct finding *f, const ch
         if (!*fix || (version && rules->version_compare(fix, version) <= 0))
             continue;
         bool is_lower = best && rules->version_compare(fix, best) < 0;
-        if ((!best || is_lower == (version != NULL)) && !range_contains(rules, f->versions, fix))
+        bool is_better = version ? is_lower : !is_lower; /* Without a version, the highest fix wins. */
+        if ((!best || is_better) && !range_contains(rules, f->versions, fix))
             best = fix;
     }
     return best;

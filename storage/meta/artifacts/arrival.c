@@ -5,6 +5,10 @@
  *
  *     no files ──first file──▶ incomplete (has a row) ──a main file, or the client finishes──▶ complete
  *
+ * arrival_note collects the paths that an operation stores. At its end, arrivals_settle passes each to
+ * file_settle, which decides about the file's release. A release is known by its *prefix*, with which the
+ * paths of all its files (*members*) begin. Its row has `parts`, a bit for each kind of file that is there.
+ *
  * Most releases arrive whole, and never get a row. A complete release stays complete while it has files.
  * These arguments of artifact.commit describe its files:
  *
@@ -105,6 +109,7 @@ static struct release_members members_list(const struct settlement *s, const cha
     return members;
 }
 
+/* True if one of the paths existed before this operation. */
 static bool has_earlier_member(const struct settlement *s, struct release_members members)
 {
     for (unsigned i = 0; i < members.count; i++)
@@ -213,7 +218,7 @@ static void release_settle(const struct settlement *s, const char *prefix, const
 
     if (has_earlier_member(s, members)) { /* else a row would be left from deleted files */
         parts = parts_get(s, prefix);
-        if (parts == 0)
+        if (parts == 0) /* The release was complete before. */
             return;
     }
     int64_t arrived = 1 << (part >= 0 && part < RELEASE_PARTS ? part : PART_MAIN);

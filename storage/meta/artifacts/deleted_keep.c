@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Moves files into the table of kept files, and out of it again (deletion.h). */
+/* Moves files into the table of kept files, deleted_artifact, and out of it again (deletion.h). A file is
+ * *kept* for one of two reasons: users can undo its deletion for the repository's period, or an unfinished
+ * push has *claimed* it (part_claim.h). A *record* describes one deletion, and lists its files.
+ *
+ *   in    deleted_keep copies the row of one file. deleted_documents does that for the indexes that list it.
+ *   out   deleted_drop removes the copy, after a restore or a purge. */
 #include <string.h>
 
 #include "pantera/base/json.h"

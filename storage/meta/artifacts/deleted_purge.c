@@ -1,7 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Removes kept files for good: when their time is over, when their storage is full, when their object is
  * lost, or because a user asks for it. A deletion ends as a whole before its first file goes, so an undo
- * never finds half of one, and the sweep finishes a purge that was interrupted. */
+ * never finds half of one, and the sweep finishes a purge that was interrupted.
+ *
+ * A deletion's record goes through these states, and `sweep_ms` tells the last two apart:
+ *
+ *   1. kept      It can be undone, until deletion_end is called.
+ *   2. ended     sweep_ms is 0. deletion_empty purges its files, and continues after `swept_id`.
+ *   3. empty     sweep_ms is the time at which record_remove deletes the record.
+ *
+ * A purge on request first hands layers over to other deletions whose images need them (part_hand_over). */
 #include <string.h>
 
 #include "pantera/base/json.h"

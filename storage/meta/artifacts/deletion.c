@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writes the records of deletions (deletion.h). */
+/* Writes the records of deletions (deletion.h). A *record* lists the files that one request or one retention
+ * run has deleted in a repository, so that they can be restored together. A *cause* is a JSON object that
+ * says who has deleted them: {request_id, actor, reason}. It defaults to the request's *envelope*, which
+ * carries the same fields for the audit log.
+ *
+ *     deletion_for → deletion_file_add, for each file → deletion_file_settle → deletion_end
+ *
+ * A file is *settled* when it is restored or purged. The record ends with its last file, or earlier. */
 #include "storage/meta/artifacts/deletion.h"
 
 #include <string.h>

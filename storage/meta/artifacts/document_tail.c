@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads and changes the tails of documents (pantera/meta/artifacts/document_tail.h). */
+/* Reads and changes the tails of documents (pantera/meta/artifacts/document_tail.h). A *tail* has the entries
+ * that were appended to a stored index, as rows in the order of their `position`:
+ *
+ *   position 0   stands for the stored object. `base_keys` has a short hash of each key in it.
+ *   1, 2, ...    one appended entry each, with the room that is left after it
+ *
+ * A row's *revision* identifies the document up to that row. It begins as the object's SHA-256, and each
+ * entry is hashed into it. */
 #include "pantera/meta/artifacts/document_tail.h"
 
 #include <string.h>

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads and writes the labels of imports. Triggers keep their full-text index. */
+/* Reads and writes the labels of imports: the name, version and dates that an import's headers gave a path
+ * (pantera/meta/artifacts/import_label.h). A *bare* label (`metadata_only`) has no file yet. A label with a
+ * file stays only while it describes that file's bytes.
+ *
+ * Triggers keep the labels' full-text index, which has those with a `doc` number. */
 #include "storage/meta/artifacts/import_label.h"
 
 #include <string.h>

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tells imported files from those that were published here, and sets their original dates.
+/* Tells imported files from those that were published here, and sets their original dates. Two columns of a
+ * file's row say so:
+ *
+ *   origin      where an import has the file from; NULL if it was published here
+ *   origin_ms   its date at that source. If that is NULL, the import is *undated*.
+ *
  * A promoted copy of an undated import has the origin "": it has no date, but it was published here. */
 #include "storage/meta/artifacts/origin.h"
 

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the sizes of packages (pantera/meta/artifacts/package_usage.h). repositories/store_usage.c counts
- * them. */
+/* Reads the sizes of packages and folders (pantera/meta/artifacts/package_usage.h).
+ *
+ * repositories/store_usage.c keeps the sizes of packages in the table package_usage. Until an upgrade has
+ * filled it, the packages are *uncounted*, and their files are added up for each query. Folders are always
+ * added up, within a *budget* of rows that the caller sets. */
 #include "pantera/meta/artifacts/package_usage.h"
 
 #include <ctype.h>

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The queue of recent fetches (pantera/meta/artifacts/recent_fetches.h). */
+/* The queue of the paths that proxies have just fetched, which src/registry/proxy/preload.c loads into
+ * this node's cache (pantera/meta/artifacts/recent_fetches.h). It is a ring that drops its oldest path when
+ * it is full. A path can be taken only after recent_fetches_commit, because readers do not see its row before
+ * the transaction ends. */
 #include "pantera/meta/artifacts/recent_fetches.h"
 
 #include <pthread.h>

@@ -2,6 +2,11 @@
 /* Warns about retention rules that will not do what they seem to say, by trying each pattern on the stored
  * files. A pattern can be meant for files that come later, so these are not errors.
  *
+ * The search collects two kinds of answers. A *probe* is one pattern on its own: does it match anything? A
+ * *selection* is about a whole rule: what do its patterns select together?
+ *
+ *     retention_advise → packages_try, files_try → row_try → facts_try, and in the end rule_report
+ *
  * The search ends when all patterns have matched, or when its budget is spent. It first tries one file of
  * each package, so that a large package does not hide the others. */
 #include <string.h>
@@ -43,7 +48,8 @@ struct search {
     struct selection selections[RETENTION_RULES];
     const char *examples[PROBE_KINDS]; /* what each key is compared with; NULL: nothing was found */
     int64_t budget;
-    bool has_files, is_answered;
+    bool has_files;
+    bool is_answered; /* Further files cannot change any probe or selection. */
     json_t *warnings;
 };
 

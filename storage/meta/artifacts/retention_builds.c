@@ -2,7 +2,15 @@
 /* Applies the retention rules to images that have lost their tags, by the tags that they once had.
  *
  * Each tag that still exists ranks its own earlier builds. So builds displace no tag, and a busy tag does not
- * displace a quiet one's builds. An image whose tags are all deleted ranks among the images of its name. */
+ * displace a quiet one's builds. An image whose tags are all deleted ranks among the images of its name.
+ *
+ * A *build* is an image with the tags that point to it (current), that point to another image now (moved), or
+ * that no longer exist (deleted). An image is *displaced* if enough newer ones use up a rule's keep_versions.
+ * retention_builds_evaluate takes these steps:
+ *
+ *   1. Collect each image's tags from the stored tags, their history, and the audit log (former_tag_add).
+ *   2. Sort the images, newest first. image_count counts the newer ones for each rule.
+ *   3. build_evaluate gives each image with former tags the rule that deletes it, or an objection. */
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>

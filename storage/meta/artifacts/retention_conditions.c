@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Evaluates the conditions of retention rules for one version, build or part, and words the result
- * (pantera/meta/artifacts/retention.h). */
+ * (pantera/meta/artifacts/retention.h).
+ *
+ * rule_miss finds a *miss*: the first reason why one rule does not delete it. selection_miss checks the
+ * rule's patterns, and limit_miss its ages and counts. MISS_NONE means that the rule applies. The public
+ * functions choose the rule that deletes (retention_rule_for), or turn the misses into text. */
 #include <fnmatch.h>
 
 #include "pantera/base/strbuf.h"

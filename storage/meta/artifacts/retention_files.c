@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The files that retention judges, with their dates
- * (pantera/meta/artifacts/retention.h). */
+/* Reads the files that retention evaluates, with their dates (pantera/meta/artifacts/retention.h).
+ *
+ * The column `doc` is NULL for a hidden file. For any other it is a *serial*, which rises with each commit,
+ * and `replaced_serial` takes its place once the file has been replaced or restored. dates_order uses the
+ * serials to correct the dates that a wrong clock has given. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -39,28 +42,30 @@ static int64_t earlier(int64_t a, int64_t b)
 
 static struct retention_file *files_take(struct sql *q, struct arena *a, unsigned *ret_count)
 {
+    enum { PATH, VERSION, PACKAGE_FOLDER, SIZE, CREATED, MODIFIED, DOWNLOAD_DAY, DIGEST, DOC };
+    enum { REPLACED_SERIAL = DOC + 1, ORIGIN, ORIGIN_DATE, NAME };
     struct retention_file *list = NULL;
     unsigned count = 0;
 
     while (sql_row(q)) {
-        bool has_serial = !sql_null(q, 9);
+        bool has_serial = !sql_null(q, REPLACED_SERIAL);
         list = arena_grow(a, list, count, sizeof *list);
         list[count++] = (struct retention_file){
-            .path = sql_str(q, 0, a),
-            .version = sql_str(q, 1, a),
-            .folder = sql_str(q, 2, a),
-            .size = sql_int(q, 3),
-            .created_ms = sql_int(q, 4),
-            .changed_ms = sql_int(q, 5),
-            .order_ms = sql_int(q, 5),
-            .downloaded_ms = sql_int(q, 6) * DAY_MS,
-            .serial = sql_int(q, has_serial ? 9 : 8),
-            .is_serial_exact = has_serial || sql_int(q, 4) == sql_int(q, 5),
-            .is_undated = !sql_null(q, 10) && sql_null(q, 11),
-            .original_ms = sql_int(q, 11),
-            .package = sql_str(q, 12, a),
+            .path = sql_str(q, PATH, a),
+            .version = sql_str(q, VERSION, a),
+            .folder = sql_str(q, PACKAGE_FOLDER, a),
+            .size = sql_int(q, SIZE),
+            .created_ms = sql_int(q, CREATED),
+            .changed_ms = sql_int(q, MODIFIED),
+            .order_ms = sql_int(q, MODIFIED),
+            .downloaded_ms = sql_int(q, DOWNLOAD_DAY) * DAY_MS,
+            .serial = sql_int(q, has_serial ? REPLACED_SERIAL : DOC),
+            .is_serial_exact = has_serial || sql_int(q, CREATED) == sql_int(q, MODIFIED),
+            .is_undated = !sql_null(q, ORIGIN) && sql_null(q, ORIGIN_DATE),
+            .original_ms = sql_int(q, ORIGIN_DATE),
+            .package = sql_str(q, NAME, a),
         };
-        sql_digest(q, 7, list[count - 1].sha256, sizeof list->sha256);
+        sql_digest(q, DIGEST, list[count - 1].sha256, sizeof list->sha256);
     }
     sql_end(q);
     *ret_count = count;

@@ -1,8 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Matches the patterns of retention rules (pantera/meta/artifacts/retention.h). A pattern that selects has
- * one subject: package names, versions, or paths. An exception can only keep data, so it matches any of them.
+/* Matches the patterns of retention rules against *facts*, which describe a version or a part of an image
+ * (pantera/meta/artifacts/retention.h). There are two kinds of patterns:
  *
- * In a hosted repository of images, a `match` like "TAG" or "NAME:TAG" is for tags. */
+ *   selecting   `packages`, `versions`, `match` and `folders` each have one subject: package names, versions
+ *               or paths. All that a rule has must match (retention_is_in_scope). In a hosted repository of
+ *               images, a `match` like "TAG" or "NAME:TAG" is for tags.
+ *   excepting   `except` can only keep data, so it matches any of those subjects, or a digest
+ *               (retention_is_excepted).
+ *
+ * A package has up to three names:
+ *
+ *   f->package    as its rows store it: "com.acme.lib"
+ *   title         as people write it: "com.acme:lib"
+ *   listed name   as lists show it. That is the title, except for a generic file without a version.
+ *
+ * f->files begins with the version's own files (`own_count`). The rest of `file_count` are derived from the
+ * version, and are deleted with it. */
 #include <ctype.h>
 #include <fnmatch.h>
 #include <string.h>
@@ -67,11 +80,11 @@ static bool package_is_selected(struct arena *a, const struct retention_rule *ru
     /* Maven's key has a dot in place of the colon, so "com.acme.*" would select com.acme:lib by it. */
     bool has_group = strchr(title, ':') != NULL;
     /* Lists show a generic file by its path. */
-    const char *listed =
+    const char *listed_name =
         package_listed_name(rule->type, f->path, title, f->version_count ? f->versions[0] : "");
 
     for (size_t i = 0; (pattern = retention_pattern_at(rule->packages, i)); i++) {
-        if (rule->is_since_0_8 && text_matches(pattern, listed))
+        if (rule->is_since_0_8 && text_matches(pattern, listed_name))
             return true;
         if (has_group ? text_matches(pattern, title) || strcmp(pattern, f->package) == 0
                       : package_matches(a, rule->type, pattern, title))
@@ -105,6 +118,7 @@ static bool any_path_matches(const char *pattern, const struct retention_facts *
     return text_matches(pattern, f->path);
 }
 
+/* True for a file that accompanies another one, such as a checksum or a signature. */
 static bool is_companion(const char *type, const char *path)
 {
     struct arena a;
@@ -193,6 +207,7 @@ static bool names_digest(const char *pattern, const unsigned char sha256[32])
     return strncasecmp(digest, hex, strspn(digest, "0123456789abcdefABCDEF")) == 0;
 }
 
+/* A rule with `protect` keeps what it matches, so its exceptions keep nothing and do not count here. */
 bool retention_excepts_digest(const struct retention *t, const unsigned char sha256[32])
 {
     const char *pattern;

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads and writes upstream.served_ms. */
+/* Remembers when a client first got a proxy's manifest, in the column upstream.served_ms. It is 0 while the
+ * manifest is stored but nobody has got it. In rows from earlier releases it is NULL, and the time of the
+ * last check stands in for it. */
 #include "pantera/meta/artifacts/served_manifest.h"
 
 #include <string.h>

@@ -1,6 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Companions and editions of a download site's files (pantera/meta/artifacts/site.h). The column
- * former_targets of a copy's row lists the versions of its former editions, without separators. */
+ * former_targets of a copy's row lists the versions of its former editions, without separators.
+ *
+ * The operation that stores a new copy of such a file makes two calls:
+ *
+ *   1. site_change_begin, before it: notes the old state, and keeps the replaced content as an edition.
+ *   2. site_change_end, after it: deletes the editions that are no longer needed (editions_trim), gives
+ *      companions that changed together one date (companions_date), and marks all companions as outdated.
+ *
+ * `released_ms` is upstream's date of a content, and `seen_ms` is when the proxy first stored it. */
 #include "pantera/meta/artifacts/site.h"
 
 #include <string.h>
@@ -15,7 +23,8 @@
 enum {
     COMPANION_CANDIDATES_MAX = 64,
     EDITIONS_MAX = 48,
-    EDITIONS_UNTHINNED = 8, /* Beyond these, a path advances in at most so many steps for each cooldown: */
+    /* Beyond so many editions, is_crowded keeps only about STEPS_PER_COOLDOWN for each cooldown period. */
+    EDITIONS_UNTHINNED = 8,
     STEPS_PER_COOLDOWN = 32,
     ALLOWED_EDITIONS_KEPT = 2, /* The second is for the case that somebody blocks the first. */
 };

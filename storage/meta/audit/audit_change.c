@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Records what each audit entry changed (audit_change.h). */
+/* Records what each audit entry changed, as rows of audit_change (audit_change.h).
+ *
+ *   1. While an operation runs, audit_note_* add *notes* to its *trace*, which is the state of its entry.
+ *   2. audit_changes_write stores the notes with the entry. If there are none, change_derive reads the
+ *      repository and the package from the entry itself.
+ *
+ * An *effect* is what the user did, such as "artifact.delete", where the entry's action is only
+ * "artifact.commit". *Keys* are the normalized package and version by which users search. */
 #include "storage/meta/audit/audit_change.h"
 
 #include <string.h>

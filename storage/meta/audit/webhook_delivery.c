@@ -110,7 +110,10 @@ static void delivery_note(struct txn *t, int64_t id, const json_t *attempt)
     sql_end(q);
     bool hopeless = refusals >= REFUSALS_MAX || json_is_true(json_object_get(attempt, "lost"));
     int64_t wait_ms = is_refusal(status) ? backoff(t, WAIT_FIRST_MS, 3, refusals, WAIT_MAX_MS) : 0;
-    const char *state = is_success(status) ? "delivered" : hopeless ? "failed" : "waiting";
+    const char *state = hopeless ? "failed" : "waiting";
+
+    if (is_success(status))
+        state = "delivered";
     check(!sql_run(
         t,
         "INSERT INTO webhook_delivery (webhook_id, event, type, state, attempts, refusals, status, "

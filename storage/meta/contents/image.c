@@ -1,6 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Follows the links from one image to its platforms and documents, and decides whether its contents are
- * known. */
+ * known.
+ *
+ * The result is a list of *parts*: parts[0] is the image or index itself, and each platform of an index has
+ * one more. A *document* is a list of a part's packages, from an attached SBOM or a scan. A *problem* is the
+ * sentence that says why the contents are not known.
+ *
+ * image_describe_as has the steps. It starts image_walk, in which links_follow and platform_add call each
+ * other, and then takes the image's problem from those of its parts. */
 #include <string.h>
 
 #include "pantera/base/strbuf.h"

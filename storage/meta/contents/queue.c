@@ -1,5 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Queues files and stores their contents: pantera/meta/contents/queue.h. */
+/* Queues files and stores their contents: pantera/meta/contents/queue.h.
+ *
+ * The life of a row in content_file:
+ * 1. path_queue adds it: for a file that the cursor has passed, a file that a manifest links to, or a
+ *    manifest that a proxy has cached.
+ * 2. The leader reads the files of contents_due, and file_put stores what it has found.
+ * 3. When the file is replaced or deleted, contents_changed forgets the row, or keeps it for a deleted image
+ *    (sweep.c).
+ *
+ * `due_ms` is negative for a new file, 0 to read it again at once, a time for a retry, and NULL when there is
+ * nothing left to read. */
 #include "pantera/meta/contents/queue.h"
 
 #include <string.h>

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Applies the rules for promotions and pulls to findings: pantera/meta/contents/refusal.h. */
+/* Applies the rules for promotions and pulls to findings: pantera/meta/contents/refusal.h.
+ *
+ * pull_verdict_of judges a pull by each rule that covers the image's repository. First findings_refused looks
+ * for a finding that the rule refuses and no waiver allows. Then scans_check refuses an unscanned image, if
+ * the rule asks for that. The verdict holds until the first of the waivers that it used ends. */
 #include "pantera/meta/contents/refusal.h"
 
 #include <string.h>
@@ -238,7 +242,8 @@ struct pull_verdict pull_verdict_of(struct meta_reader *r, struct findings_cache
         const struct pull_rule *rule = &rules->items[i];
         if (rule->member_id != image->member_id)
             continue;
-        if (!report.unchecked && advisory_rule_refuses(&rule->findings))
+        bool has_report = report.unchecked != NULL; /* it is made once, for the first rule that needs it */
+        if (!has_report && advisory_rule_refuses(&rule->findings))
             report = contents_report(cache, a, &h, 1);
         struct refused_findings refused = findings_refused(r, a, &rule->findings, rule->member_id, &report);
         verdict.until_ms = earlier(verdict.until_ms, refused.waiver_end_ms);

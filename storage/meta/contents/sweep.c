@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Removes the contents of files that are gone. A deleted image may still be running, so its contents stay
  * for as long as the record of downloads has a pull of it, or an agent reports it. They also stay for as
- * long as it can be restored. */
+ * long as it can be restored.
+ *
+ * content_kept says when to check such a file next (kept_check_one). A file that is no longer needed is
+ * *forgotten*: its row loses its path. sweep_one then deletes its items one at a time, so that the operation
+ * can stop when it has done enough work. */
 #include <string.h>
 
 #include "pantera/base/clock.h"

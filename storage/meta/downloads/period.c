@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tracks the period for which the history is complete, from the nodes' reports and the gaps between them. */
+/* Tracks the period for which the history is complete, from the nodes' reports and the gaps between them.
+ *
+ * A *reporter* is one process of a node, which its `incarnation` tells from earlier ones. It has reported all
+ * downloads up to its `complete_ms`, so the period ends at the earliest of these times. A *gap* is a stretch
+ * of time from which some of a node's downloads may be missing. */
 #include "pantera/base/json.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/setting.h"

@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Adds a node's report to the history. */
+/* Adds a node's report to the history of downloads.
+ *
+ * A report has downloads in two forms. One *in words* names its file and version, and the reply tells the
+ * node the version's id. From then on the node can send it in a *set*: the packed ids of the versions that
+ * one downloader has fetched. A *downloader* is a user with a token and an address.
+ *
+ * op_download_record has the steps: skip a repeated report (period.c), store the sets, store the downloads in
+ * words, and apply the limits of the history. What cannot be stored becomes a gap. */
 #include <string.h>
 #include <sys/param.h>
 

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Stores what a downloader has fetched. A report only appends a batch, because changing a set would send the
- * whole set through the log every second. The sweep merges the batches later. */
+ * whole set through the log every second. The sweep merges the batches later.
+ *
+ * A *batch* has the versions from one report, and a *set* those of many merged batches. A set's packed bytes
+ * are in a *list*, which all sets with the same bytes share. */
 #include <sys/param.h>
 
 #include "pantera/base/text.h"

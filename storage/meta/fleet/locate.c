@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds the repositories from which an image in use comes, and whether they still have it: used_image_locate
- * of pantera/meta/fleet/threat.h. */
+ * of pantera/meta/fleet/threat.h.
+ *
+ * A *place* is an image's name in one repository. It is *reached* if a pull of the reported reference can end
+ * there. Two manifests are looked up, because a tag can move: `pull` is the one that a new pull would get,
+ * and `run` the one that is running. */
 #include <string.h>
 
 #include "pantera/base/json.h"

@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tells what needs an image: pantera/meta/fleet/need.h. */
+/* Tells what needs an image: pantera/meta/fleet/need.h.
+ *
+ * need_find returns the first of these reasons that applies, as far as the scope goes:
+ * 1. An agent reports a workload that uses the image.
+ * 2. A workload used it recently, so a rollback may need it.
+ * 3. It may be the sandbox image of Kubernetes.
+ * 4. An agent's inventory is outdated, so nobody knows what is running there. */
 #include "pantera/meta/fleet/need.h"
 
 #include <string.h>

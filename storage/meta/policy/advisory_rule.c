@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which ranges a proxy's rule refuses, and the rows of waivers. */
+/* Lists the versions that a proxy refuses because of advisories, and keeps the waivers.
+ *
+ * A *refusal* is the range of one finding that the proxy's rule matches. Its *spared* versions are served
+ * anyway: those without a later fix (`only_fixed`), and those that were downloaded before (`only_unused`). A
+ * *waiver* allows one advisory, in one repository or in all (repo_id 0), until a time or forever. */
 #include "pantera/meta/policy/advisory_rule.h"
 
 #include <stdlib.h>

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeps the members of campaigns (campaign.h). */
+/* Keeps the members of campaigns (campaign.h). A block can belong to several campaigns, but its own row has
+ * only the latest label. campaign_labels_keep copies that label to kept_campaign_label before another one
+ * replaces it. */
 #include "storage/meta/policy/campaign.h"
 
 #include "pantera/base/json.h"

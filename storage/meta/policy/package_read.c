@@ -103,7 +103,9 @@ enum err package_read(struct arena *a, const char *type, const char *text, const
             why, text,
             "'%.80s' already includes versions; specify them in either 'package' or 'versions', not both",
             text);
-    const char *range = w.versions ? w.versions : versions ? trimmed(a, versions) : "*";
+    const char *range = w.versions;
+    if (!range)
+        range = versions ? trimmed(a, versions) : "*";
     enum err e = range_read(a, package_rules(a, type, w.name), range, &w.versions, why);
     if (!e)
         *ret = w;

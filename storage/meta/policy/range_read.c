@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Translates a range from the notation of a format's client into a plain range
- * (pantera/meta/policy/notation.h). Every condition becomes a set of intervals, and conditions
- * that must all hold
- * intersect their sets. An empty result shows that no version can match.
+ * (pantera/meta/policy/notation.h). Every condition becomes a set of intervals, and conditions that must all
+ * hold intersect their sets. An empty result shows that no version can match.
  *
  *   range       = alternative { ("||" | "|" | "or") alternative }
  *   alternative = intervals | condition { ["," | "and"] condition }
@@ -239,7 +238,9 @@ static struct end tighter(const struct reader *r, struct end a, struct end b, in
     if (!a.version || !b.version)
         return a.version ? a : b;
     int order = compare(r, a.version, b.version);
-    return order == 0 ? (a.included ? b : a) : (order > 0) == (direction > 0) ? a : b;
+    if (order == 0)
+        return a.included ? b : a;
+    return (order > 0) == (direction > 0) ? a : b;
 }
 
 static bool is_empty(const struct reader *r, const struct interval *i)

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeps the history of the keys of the storage `default`. */
+/* Keeps the history of the keys of the storage `default`, so that an outdated key in a node's settings does
+ * not replace a newer one. A *key* is the storage's credentials. The table has only their sealed digests, and
+ * a higher id means a newer key. */
 #include "storage/meta/repositories/storage_key.h"
 
 #include <stdlib.h>

@@ -1,6 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs rules.def on two copies of the replica. A run that only lists makes the same changes and rolls them
- * back, so both kinds of run report the same. */
+/* Finds the *restrictions* that a restore would undo, such as a deleted user or a new block, and applies them
+ * to the restored copy again.
+ *
+ * The restored copy of the replica is the main database, and the newest copy is attached as `newest`. Each
+ * rule in rules.def has a query that finds restrictions, and the statements that apply one. `undone` collects
+ * a sentence for each. A run that only lists makes the same changes and rolls them back, so both kinds of run
+ * report the same. */
 #include "pantera/base/release.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/backup.h"

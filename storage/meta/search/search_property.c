@@ -23,6 +23,8 @@ static void join(struct arena *a, const struct search_node **all, const struct s
     *all = *all ? arena_memdup(a, &both, sizeof both) : n;
 }
 
+/* Splits the query at its outermost ANDs into p->filter, which gets the property terms, and *rest. Returns
+ * false if an OR or a NOT mixes both kinds. */
 static bool divide(struct search_properties *p, const struct search_node *n, const struct search_node **rest)
 {
     if (n->kind == SEARCH_AND)

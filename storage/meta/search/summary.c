@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads and stores the summaries of packages: pantera/meta/search/summary.h. */
+/* Reads and stores the summaries of packages: pantera/meta/search/summary.h.
+ *
+ * The leader finds its work in two ways: a cursor passes every new file once (summaries_after), and `due_ms`
+ * marks the summaries to read again, because their file has changed or could not be read (summaries_due). */
 #include "pantera/meta/search/summary.h"
 
 #include "pantera/base/json.h"
