@@ -5,7 +5,8 @@
  * starts at zero when its name passes to another repository. A place is current while its repository has
  * that name. A scrape shows only the current places, and usage_take frees the others.
  *
- * Counting takes no lock. A thread holds a place while it uses it, and a held place is never freed. */
+ * Only the first count under a name takes a lock. A thread holds a place while it uses it, and a held place
+ * is never freed. */
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>

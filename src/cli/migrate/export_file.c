@@ -5,8 +5,7 @@
  *   export_since_read     reads the list of --since, and marks its entries as "earlier" (export_list.h)
  *   export_folder_claim   reads the list that an earlier run left in this folder, as `previous`
  *   file_export           checks that the policy allows the file and upstream still has it, and writes it
- *   export_list_write     deals with the files of `previous` that are no longer exported, and writes the
- *   list */
+ *   export_list_write     deals with the files that are no longer exported, and writes the new list */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

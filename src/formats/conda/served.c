@@ -15,7 +15,6 @@
 enum { DEPTH_MAX = 4, DIGEST_BYTES_MAX = 64 };
 enum { UINT8_HEAD = 0xcc, UINT64_HEAD = 0xcf }; /* A zero can be written in any width. */
 
-/* NULL: records have no use for such a value. */
 /* Reads one value as JSON, and turns bytes into hexadecimal digits. NULL: records have no use for such a
  * value. */
 /* NOLINTNEXTLINE(misc-no-recursion): DEPTH_MAX bounds it */

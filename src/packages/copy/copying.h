@@ -32,7 +32,7 @@ struct copying {
     struct repo_ref from, to;
     enum err (*complete)(struct copy_plan *plan, struct why *why);
     copy_cb *done;
-    struct copy_order order; /* as the caller gave it; its strings are in `arena` */
+    struct copy_order order; /* as the caller gave it; its strings are in `task.arena` */
     unsigned tries;
     /* of this try */
     struct arena try_arena;

@@ -8,8 +8,8 @@
  *      *maker*.
  *   2. The maker renders the document. composed_take_bytes keeps its bytes in memory, in a *shared* file
  *      together with other documents, or in its *own* file if they were spooled.
- *   3. composed_finish moves it to `ready`, unless it has failed or was forgotten. Each waiting request gets
- *      it on its own loop (on_told).
+ *   3. composed_finish moves it to `ready`, unless it was forgotten or has failed. "Not found" is kept
+ *      too. Each waiting request gets it on its own loop (on_told).
  *   4. The cache evicts it (on_dropped), and the last reference frees it. */
 #include <pthread.h>
 #include <stdlib.h>

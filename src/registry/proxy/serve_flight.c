@@ -4,7 +4,7 @@
  * A *flight* (flight.h) is the one fetch of a file. Every request for the file *follows* it, and reads its
  * progress from a *view*. The bytes are *good* when all have arrived and are verified, and the flight is
  * *over* when the file is stored or the fetch has failed. A *turn* is the attempt to get the file from one
- * member.
+ * member. The view says how many bytes are `visible`, which means that they have arrived and can be read.
  *
  * serve_join follows the flight. on_wake then runs whenever the flight has news, and takes the first step
  * that applies:
@@ -243,7 +243,8 @@ static void variant_request(struct serve *s)
     turn_repeat(s);
 }
 
-/* Starts the turn over if the member has a copy that can stand in. Otherwise goes on to the next member. */
+/* flight_settle says what answers instead of the failed fetch. If that is an earlier copy, current or stale,
+ * the turn starts over and finds it. Otherwise the failure is noted, and the next member has its turn. */
 static void serve_failed(struct serve *s, struct flight_view *v)
 {
     const struct repo *proxy = serve_member(s), *asked = repo_ref_get(s->worker->registry, &s->repo);
@@ -263,6 +264,7 @@ static void serve_failed(struct serve *s, struct flight_view *v)
         site_absence_note(s, proxy);
     if (answer == ANSWER_STALE_ABSENCE)
         stale_answer_mark(s->req, proxy);
+    /* Some upstreams deny access to names that they do not have, which a group takes for "not found". */
     if (v->outcome.denied_with && asked && members_may_conceal(asked)) {
         serve_note_unlisted(s);
         outcome_accept_denial(&v->outcome, s->want.path, s->members.list[s->at].name);
@@ -308,31 +310,54 @@ static bool awaits_row(const struct serve *s, const struct flight_view *v)
     return s->refreshing || file_identify(&s->req->arena, proxy->type, s->want.path).belongs_to;
 }
 
-/* This begins the reply if the flight has got far enough, and says whether it did. */
+/* True if no byte may be sent before the whole file is stored, because only then can it be checked. */
+static bool must_be_stored_first(struct serve *s, const struct flight_view *v)
+{
+    bool may_be_in_cooldown = !edition_is_surely_allowed(s, v);
+    bool resumes_unverified_bytes = s->resume.note.key && !s->resume.begins_again;
+
+    /* get.c refuses the range of a damaged download when the file is stored. */
+    return may_be_in_cooldown || resumes_unverified_bytes ||
+           damaged_download_is_resumed(s->req, s->members.list[s->at].id, s->want.path);
+}
+
+static bool plan_is_ready(const struct serve *s, const struct flight_view *v, const struct reply_plan *plan)
+{
+    return plan->status && (!plan_has_body(s, plan) || worth_beginning(v, plan->range.first)) &&
+           verdict_is_current(s, v);
+}
+
+/* Binds the flight to its present remote, since a client is about to get that remote's bytes. Another remote
+ * may have answered since the view was taken, so it renews the view and the plan. False: do not begin. */
+static bool remote_pin(struct serve *s, struct flight_view *v, struct reply_plan *plan)
+{
+    if (!flight_commits(&s->chase->follower, v))
+        return false;
+    *plan = reply_plan_of(s, v);
+    return plan->status && !site_is_for_others(s, v->accept) && edition_is_surely_allowed(s, v);
+}
+
+/* Begins the reply while the file is still arriving, if that is safe and the flight has got far enough. True:
+ * the request has its reply, which can also be a redirect to a folder. */
+/* NOLINTNEXTLINE(misc-no-recursion): it repeats once, without the request's range */
 static bool serve_try_begin(struct serve *s, struct flight_view *v)
 {
-    if (s->candidates[s->at].is_unproven || awaits_row(s, v))
+    bool may_differ_from_owner =
+        s->candidates[s->at].is_unproven; /* in a group, until digests are compared */
+
+    if (may_differ_from_owner || awaits_row(s, v))
         return false;
     if (site_folder_redirect(s, v->final_url))
         return true;
-    if (!edition_is_surely_allowed(s, v))
+    if (must_be_stored_first(s, v))
         return false;
-    if (s->resume.note.key && !s->resume.begins_again) /* Only the stored file can end the doubt. */
-        return false;
-    if (damaged_download_is_resumed(s->req, s->members.list[s->at].id, s->want.path))
-        return false; /* get.c refuses the range when the file is stored. */
     struct reply_plan plan = reply_plan_of(s, v);
-    bool has_body = plan_has_body(s, &plan);
-
-    if (!plan.status || (has_body && !worth_beginning(v, plan.range.first)) || !verdict_is_current(s, v))
+    if (!plan_is_ready(s, v, &plan))
         return false;
-    if (resume_is_in_doubt(s))
+    if (resume_is_in_doubt(s)) /* The client's first bytes may be wrong, so it gets the whole file. */
         return resume_begin_again(s) && serve_try_begin(s, v);
-    if (has_body) {
-        if (!flight_commits(&s->chase->follower, v))
-            return false;
-        plan = reply_plan_of(s, v); /* Another remote may have answered meanwhile. */
-        if (!plan.status || site_is_for_others(s, v->accept) || !edition_is_surely_allowed(s, v))
+    if (plan_has_body(s, &plan)) {
+        if (!remote_pin(s, v, &plan))
             return false;
         serve_count(s);
     }
@@ -405,6 +430,8 @@ static void headers_await(struct serve *s, struct flight_view *v)
         serve_found(s);
 }
 
+/* A follower is `late` if it has joined after the policy judged the digests. It needs the stored file, and
+ * cannot use bytes that are only on this node. */
 static void bytes_await(struct serve *s, const struct follower *f, struct flight_view *v)
 {
     bool has_failed = v->over && v->outcome.err != OK;

@@ -32,8 +32,8 @@
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
 
-/* Once a step has STEP_MATCHES matches, it finishes the current
- * cause and ends. MATCHES_MAX is the hard limit. */
+/* Once a step has STEP_MATCHES matches, it finishes the current cause and ends. MATCHES_MAX is the hard
+ * limit. */
 enum { STEP_CAUSES = 4000, STEP_MATCHES = 100, MATCHES_MAX = 1100, VERSIONS_MAX = 20 };
 enum { ARRIVAL_FINDINGS_MAX = 20, RECENT_MS = 24 * 3600 * 1000 };
 enum { ROWS_KEPT = 50000 };

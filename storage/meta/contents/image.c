@@ -1,139 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Follows the links from one image to its platforms and documents, and decides whether its contents are
- * known.
+/* Collects the lists of an image's packages, and decides whether its contents are known.
  *
- * The result is a list of *parts*: parts[0] is the image or index itself, and each platform of an index has
- * one more. A *document* is a list of a part's packages, from an attached SBOM or a scan. A *problem* is the
- * sentence that says why the contents are not known.
+ * The result is in a *holder* (holder.h), as a list of *parts*: parts[0] is the image or index itself, and
+ * each platform of an index has one more. A *document* is a list of a part's packages, from an attached SBOM
+ * or a scan. A part has a *problem* if its contents are not known, and is *unscannable* if no scanner could
+ * read it, like a chart. Both are sentences for users. The README shows how manifests are *linked*.
  *
- * image_describe_as has the steps. It starts image_walk, in which links_follow and platform_add call each
- * other, and then takes the image's problem from those of its parts. */
+ * image_describe_as has the steps:
+ *
+ *   1. Stop if the manifest is an attachment, or if it is deleted and cannot be running.
+ *   2. image_walk follows its links. links_follow collects the documents of one part, and calls platform_add
+ *      for each platform, which calls links_follow for that new part. A platform is left out if it is not
+ *      stored and nobody has pulled it.
+ *   3. If that has left out every platform, walk again and take them all.
+ *   4. Derive the image's problem from those of its parts. */
 #include <string.h>
 
 #include "pantera/base/strbuf.h"
-#include "pantera/base/text.h"
-#include "pantera/meta/fleet/need.h"
-#include "pantera/meta/repositories/format.h"
-#include "pantera/meta/repositories/image_type.h"
 #include "storage/meta/contents/internal.h"
 
 enum { VISITS_MAX = 500 };
-
-/* --- manifests --- */
-
-struct manifest_name manifest_name_of(struct arena *a, int64_t repo_id, const char *path)
-{
-    struct manifest_name m = { .repo_id = repo_id, .path = path };
-    const char *folder = strstr(path, MANIFESTS);
-
-    if (folder && *path != '.') {
-        m.image = arena_strndup(a, path, (size_t)(folder - path));
-        m.digest = text_replace(a, folder + strlen(MANIFESTS), "/", ":");
-    }
-    return m;
-}
-
-const unsigned char *sha256_of_hex(struct arena *a, const char *hex)
-{
-    unsigned char *sha256 = arena_alloc(a, SHA256_BYTES);
-
-    return strlen(hex) == (size_t)2 * SHA256_BYTES && hex_decode(hex, strlen(hex), sha256) ? sha256 : NULL;
-}
-
-void manifest_tags_bind(struct sql *q, struct arena *a, const struct manifest_name *m)
-{
-    const unsigned char *sha256 = sha256_of_hex(a, path_file_name(m->path));
-
-    sql_with(q, sql_bytes(sha256, SHA256_BYTES), m->repo_id, arena_printf(a, "%s" TAGS, m->image), m->path);
-}
-
-bool manifest_was_pulled(struct sql *select_pull, struct arena *a, const char *family,
-                         const struct manifest_name *m)
-{
-    sql_with(select_pull, family, package_key(a, family, m->image), m->digest, m->repo_id);
-    return sql_has_row(select_pull);
-}
-
-/* A deleted image still matters if somebody has pulled it, or an agent reports it. */
-static bool manifest_may_be_running(struct meta_reader *r, const struct contents_holder *h,
-                                    const struct manifest_name *m)
-{
-    return manifest_was_pulled(sql_read(r, SELECT_PULL), h->arena, h->family, m) ||
-           image_need_of(r, h->arena, m->repo_id, m->path, NEED_REPORTED).summary;
-}
-
-const char *image_family_among(struct sql *select_types, struct arena *a)
-{
-    const char *family = NULL;
-
-    while (!family && sql_row(select_types))
-        if (type_has_images(sql_str(select_types, 0, NULL)))
-            family = type_family(a, sql_str(select_types, 0, a));
-    sql_end(select_types);
-    return family;
-}
-
-/* A deleted repository keeps its rows for an undo, but its images count as deleted. */
-static bool repository_exists(struct meta_reader *r, int64_t repo_id)
-{
-    return sql_exists(r, "SELECT 1 FROM repository WHERE id = ?", repo_id);
-}
-
-const char *manifest_file(struct meta_reader *r, struct arena *a, const struct manifest_name *m)
-{
-    if (!repository_exists(r, m->repo_id))
-        return NULL;
-    struct sql *q =
-        sql_query(r, "SELECT 1 FROM artifact WHERE repo_id = ? AND path = ?", m->repo_id, m->path);
-
-    const char *path = sql_row(q) ? m->path : NULL;
-    sql_end(q);
-    if (path || !m->digest)
-        return path;
-    q = sql_read(r, SELECT_TAGS);
-    manifest_tags_bind(q, a, m);
-    path = sql_row(q) ? sql_str(q, 0, a) : NULL;
-    sql_end(q);
-    return path;
-}
-
-const char *const *contents_tags(struct meta_reader *r, const struct contents_holder *holder)
-{
-    struct arena *a = holder->arena;
-    const char **tags = NULL;
-    unsigned count = 0;
-
-    if (holder->is_image) {
-        struct manifest_name m = manifest_name_of(a, holder->repo_id, holder->path);
-        struct sql *q = sql_read(r, SELECT_TAGS);
-        manifest_tags_bind(q, a, &m);
-        while (sql_row(q)) {
-            tags = (const char **)arena_grow(a, (void *)tags, count, sizeof *tags);
-            tags[count++] = path_file_name(sql_str(q, 0, a));
-        }
-        sql_end(q);
-    }
-    tags = (const char **)arena_grow(a, (void *)tags, count, sizeof *tags);
-    tags[count] = NULL;
-    return tags;
-}
-
-bool image_is_listed_by_index(struct meta_reader *r, const struct contents_holder *h)
-{
-    struct sql *q =
-        sql_query(r, "SELECT whole FROM content_link WHERE repo_id = ? AND part = ? AND is_platform",
-                  h->repo_id, h->path);
-    bool has_index = false;
-
-    while (!has_index && sql_row(q)) {
-        struct manifest_name index = manifest_name_of(h->arena, h->repo_id, sql_str(q, 0, NULL));
-        has_index = manifest_file(r, h->arena, &index) != NULL;
-        if (!has_index && h->is_deleted)
-            has_index = manifest_may_be_running(r, h, &index);
-    }
-    sql_end(q);
-    return has_index && !*contents_tags(r, h);
-}
 
 /* --- documents --- */
 
@@ -190,8 +76,8 @@ struct image_walk {
     struct meta_reader *reader;
     struct contents_holder *holder;
     unsigned visits;         /* indexes can share members, and tags can form a circle */
-    unsigned platform_links; /* also to platforms that are left out */
-    bool takes_absent;       /* platforms count even if they are not stored and nobody has pulled them */
+    unsigned platform_links; /* the platforms that it has met, including those that it has left out */
+    enum { PLATFORMS_IN_USE, PLATFORMS_ALL } takes; /* In use means stored, or pulled by someone. */
 };
 
 static void scans_add(struct image_walk *w, struct contents_part *part)
@@ -212,29 +98,35 @@ static void part_append(struct contents_holder *h, const struct contents_part *p
     h->parts[h->part_count++] = *part;
 }
 
-static void links_follow(struct image_walk *w, struct contents_part *part, const char *path);
+static bool links_follow(struct image_walk *w, struct contents_part *part, const char *path);
+
+static bool platform_is_taken(const struct image_walk *w, const struct contents_part *platform,
+                              const struct manifest_name *m)
+{
+    return platform->is_stored || w->takes == PLATFORMS_ALL ||
+           manifest_was_pulled(sql_read(w->reader, SELECT_PULL), w->holder->arena, w->holder->family, m);
+}
 
 /* NOLINTNEXTLINE(misc-no-recursion): VISITS_MAX limits the depth */
 static void platform_add(struct image_walk *w, struct contents_part *index, struct contents_part platform)
 {
     struct contents_holder *h = w->holder;
     struct manifest_name m = manifest_name_of(h->arena, h->repo_id, platform.path);
-    unsigned links_before = ++w->platform_links;
 
+    w->platform_links++;
     platform.digest = m.digest;
-    platform.is_stored = (platform.is_stored && repository_exists(w->reader, h->repo_id)) ||
+    platform.is_stored = (platform.is_stored && repository_is_present(w->reader, h->repo_id)) ||
                          manifest_file(w->reader, h->arena, &m);
-    if (!platform.is_stored && !w->takes_absent &&
-        !manifest_was_pulled(sql_read(w->reader, SELECT_PULL), h->arena, h->family, &m))
+    if (!platform_is_taken(w, &platform, &m))
         return;
     scans_add(w, &platform);
-    links_follow(w, &platform, platform.path);
-    if (w->platform_links == links_before) {
+    bool is_index = links_follow(w, &platform, platform.path);
+    if (!is_index) {
         platform.problem = part_problem(&platform);
         part_append(h, &platform);
         return;
     }
-    /* The member is an index itself, whose platforms have just been added. */
+    /* Its platforms have just been added, and its own documents go to the outer index. */
     for (const struct contents_document *d = platform.documents; d; d = d->next)
         part_document_add(w->reader, h->arena, index, d->id);
 }
@@ -247,18 +139,19 @@ static void platform_add(struct image_walk *w, struct contents_part *index, stru
     "FROM content_link l LEFT JOIN content_file f ON f.repo_id = l.repo_id AND f.path = l.part "             \
     "WHERE l.repo_id = ? AND l.whole = ?"
 
-/* Gives `part` the documents that are attached to `path`. A deleted attachment counts only for a deleted
- * image. */
+/* Gives `part` the documents that are attached to `path`, and returns true if `path` has platforms. A deleted
+ * attachment counts only for a deleted image. */
 /* NOLINTNEXTLINE(misc-no-recursion): VISITS_MAX limits the depth */
-static void links_follow(struct image_walk *w, struct contents_part *part, const char *path)
+static bool links_follow(struct image_walk *w, struct contents_part *part, const char *path)
 {
     enum { PATH, IS_PLATFORM, PLATFORM, ID, KIND, PROBLEM, IS_STORED, UNSCANNABLE };
     struct meta_reader *r = w->reader;
     struct arena *a = w->holder->arena;
-    bool takes_deleted = w->holder->is_deleted || !part->is_stored;
+    bool is_deleted = w->holder->is_deleted || !part->is_stored;
+    bool has_platforms = false;
 
     if (++w->visits > VISITS_MAX)
-        return;
+        return false;
     struct sql *q =
         sql_query(r, reader_has(r, "content_image") ? SELECT_LINKS("l.platform") : SELECT_LINKS("NULL"),
                   w->holder->repo_id, path);
@@ -269,18 +162,24 @@ static void links_follow(struct image_walk *w, struct contents_part *part, const
                                               .is_stored = sql_int(q, IS_STORED) != 0,
                                               .problem = sql_str(q, PROBLEM, a),
                                               .unscannable = sql_str(q, UNSCANNABLE, a) };
-        if (sql_int(q, IS_PLATFORM) && strcmp(kind, CONTENT_OTHER) != 0)
+        bool is_attachment = strcmp(kind, CONTENT_OTHER) == 0; /* An index can list those too. */
+
+        if (sql_int(q, IS_PLATFORM) && !is_attachment) {
+            has_platforms = true;
             platform_add(w, part, linked);
-        else if (!linked.is_stored && !takes_deleted)
             continue;
-        else if (linked.problem)
+        }
+        if (!linked.is_stored && !is_deleted)
+            continue;
+        if (linked.problem)
             part->problem = linked.problem;
         else if (strcmp(kind, CONTENT_SBOM) == 0)
             part_document_add(r, a, part, sql_int(q, ID));
-        else if (strcmp(kind, CONTENT_OTHER) == 0 || strcmp(kind, CONTENT_IMAGE) == 0)
-            links_follow(w, part, linked.path);
+        else if (is_attachment || strcmp(kind, CONTENT_IMAGE) == 0) /* Its layers may be SBOMs. */
+            has_platforms |= links_follow(w, part, linked.path);
     }
     sql_end(q);
+    return has_platforms;
 }
 
 static void image_walk(struct image_walk *w, struct contents_part whole)
@@ -320,7 +219,8 @@ bool contents_are_foreign(const char *unscannable)
     return unscannable && strcmp(unscannable, CONTENTS_FOREIGN) == 0;
 }
 
-/* A member that cannot run must not hide one that can. */
+/* Returns why some part cannot be scanned, or NULL. A part with *foreign* layers, which are on another
+ * server, comes first: it can run, so it must not hide behind a chart or the like, which cannot. */
 static const char *holder_unscannable(const struct contents_holder *h)
 {
     const char *reason = NULL;
@@ -357,7 +257,7 @@ static bool image_describe_as(struct meta_reader *r, struct contents_holder *h, 
 {
     struct manifest_name m = manifest_name_of(h->arena, h->repo_id, h->path);
     struct contents_part whole = { .path = m.path, .digest = m.digest };
-    struct image_walk walk = { .reader = r, .holder = h };
+    struct image_walk walk = { .reader = r, .holder = h, .takes = PLATFORMS_IN_USE };
 
     if (!m.digest || (!is_disguised && !manifest_may_be_image(r, h, &whole)))
         return false;
@@ -373,7 +273,7 @@ static bool image_describe_as(struct meta_reader *r, struct contents_holder *h, 
 
     image_walk(&walk, whole);
     if (walk.platform_links && h->part_count == 1) { /* a client with a cache asks only for the index */
-        walk.takes_absent = true;
+        walk.takes = PLATFORMS_ALL;
         image_walk(&walk, whole);
     }
     h->problem = h->part_count > 1 ? index_problem(&walk) : h->parts[0].problem;

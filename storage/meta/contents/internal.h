@@ -37,7 +37,7 @@
 #define SELECT_PULL                                                                                          \
     "SELECT 1 FROM downloaded_version WHERE family = ? AND key = ? AND version = ? AND repo_id = ?"
 
-/* --- image.c --- */
+/* --- manifest.c --- */
 
 enum { SHA256_BYTES = 32 };
 const unsigned char *sha256_of_hex(struct arena *a, const char *hex); /* NULL: it is not a SHA-256 */
@@ -55,13 +55,20 @@ bool manifest_was_pulled(struct sql *select_pull, struct arena *a, const char *f
 const char *image_family_among(struct sql *select_types, struct arena *a); /* or NULL */
 /* The path of a stored file with the bytes of the manifest, or NULL. */
 const char *manifest_file(struct meta_reader *r, struct arena *a, const struct manifest_name *m);
+/* A deleted image still matters if somebody has pulled it, or an agent reports it. */
+bool manifest_may_be_running(struct meta_reader *r, const struct contents_holder *h,
+                             const struct manifest_name *m);
+/* A deleted repository keeps its rows for an undo, but its images count as deleted. */
+bool repository_is_present(struct meta_reader *r, int64_t repo_id);
+bool image_is_listed_by_index(struct meta_reader *r, const struct contents_holder *h);
+
+/* --- image.c --- */
 
 /* Completes a holder that has its arena, repository, family and path. False: it is no image, or it is gone
  * and cannot be running. */
 bool image_describe(struct meta_reader *r, struct contents_holder *h);
 /* The same for a manifest that is about to be sent, and so is not gone. `is_disguised`: see pulled_image. */
 bool image_describe_served(struct meta_reader *r, struct contents_holder *h, bool is_disguised);
-bool image_is_listed_by_index(struct meta_reader *r, const struct contents_holder *h);
 void part_document_add(struct meta_reader *r, struct arena *a, struct contents_part *part, int64_t id);
 
 /* --- holder.c --- */
