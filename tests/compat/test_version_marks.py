@@ -234,7 +234,7 @@ def test_notations_hold_on_every_node_or_are_refused(make_cluster, tmp_path, add
     assert statuses() == [{200}, {403}, {200}]
     cli = Cli(str(tmp_path / "operator"), f"http://127.0.0.1:{admin.node.api_port}").login()
     cli("retention", "show", "npm")
-    assert "cluster version 0.3.0" in cli.err
+    assert "this preview is only accurate on cluster version" in cli.err
 
     oidc = {"issuer": f"http://{address}", "client-id": "c", "allow-http": True, "groups-claim": "app.roles"}
     misread = [block("conan:zlib"), block("php:Acme/Lib"), block("deb:tool=1.0"),
