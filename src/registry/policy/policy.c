@@ -38,7 +38,7 @@ static const struct policy_row *rows_of(const struct policy_view *v, const char 
     while (end < v->count && strcmp(v->rows[end].version, version) == 0)
         end++;
     *ret_count = end - from;
-    return v->rows + from;
+    return v->rows ? v->rows + from : NULL;
 }
 
 bool policy_has_row(const struct policy_view *v, const char *version)
