@@ -12,7 +12,7 @@ from month_expected import EXPECTED, INTENDED, NOT_FIXED_BY_THE_UPGRADE
 from pantera import ROOT
 from upgrades import TODAY
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.weekly("Sat")]
 RELEASE = next(release for release in RELEASES if release.version == "0.6.0")
 
 

@@ -10,6 +10,7 @@ from pantera import ROOT
 
 
 @pytest.mark.long
+@pytest.mark.weekly("Tue")
 def test_debian_package(tmp_path):
     """apt brings the libraries along, and the service's user may run the program."""
     package = subprocess.run([f"{ROOT}/packaging/deb", tmp_path], check=True, capture_output=True,

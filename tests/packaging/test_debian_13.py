@@ -10,6 +10,7 @@ from pantera import ROOT
 
 
 @pytest.mark.long
+@pytest.mark.weekly("Fri")
 def test_the_quick_tier_and_ldap_on_debian_13(tmp_path):
     """Tests the last commit, not the working tree. After a failure the root stays, with its logs."""
     root = tmp_path / "root"

@@ -52,6 +52,7 @@ def test_same_digest_twice(digest):
         os.umask(mask)
 
 
+@pytest.mark.weekly("Thu")
 def test_same_digest_from_another_folder(digest, tmp_path):
     subprocess.run(["git", "clone", "-q", ROOT, tmp_path / "clone"], check=True)
     assert build(tmp_path / "clone") == digest

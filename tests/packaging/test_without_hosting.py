@@ -9,6 +9,7 @@ from pantera import ROOT, Node
 
 
 @pytest.mark.long
+@pytest.mark.weekly("Wed")
 def test_the_registry_works_and_the_routes_say_what_is_missing(tmp_path, monkeypatch):
     build = tmp_path / "build"
     subprocess.run(["cmake", "-GNinja", "-S", ROOT, "-B", build, "-DCMAKE_BUILD_TYPE=None",

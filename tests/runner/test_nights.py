@@ -25,6 +25,10 @@ def test_many(case): pass
 @pytest.mark.parametrize("case", range(7))
 def test_few(case): pass
 
+@pytest.mark.long
+@pytest.mark.weekly("Sat")
+def test_slow(): pass
+
 @pytest.mark.parametrize("case", range(24))
 def test_not_long(case): pass
 """
@@ -43,7 +47,7 @@ def fail_with(monkeypatch, log):
     monkeypatch.setattr(parts, "run", run)
 
 
-def test_every_test_runs_each_night_and_every_case_once_a_week(tmp_path):
+def test_a_week_runs_every_case_and_each_night_gets_its_share(tmp_path):
     shutil.copy(names.ROOT / "pytest.ini", tmp_path)
     shutil.copy(names.ROOT / "tests/support/tiers.py", tmp_path / "conftest.py")
     (tmp_path / "test_sample.py").write_text(SAMPLE)
@@ -57,8 +61,9 @@ def test_every_test_runs_each_night_and_every_case_once_a_week(tmp_path):
     nights = [cases_of(night) for night in WEEK]
     assert {sum(case.startswith("test_many") for case in cases) for cases in nights} == {3, 4}
     runs = collections.Counter(case for cases in nights for case in cases)
-    assert runs == {case: 1 if case.startswith("test_many") else 7 for case in cases_of(Night())}
-    assert len(runs) == 24 + 7 + 24
+    once = ("test_many", "test_slow")
+    assert runs == {case: 1 if case.startswith(once) else 7 for case in cases_of(Night())}
+    assert len(runs) == 24 + 7 + 1 + 24 and "test_slow" in nights[5]
 
 
 def test_a_week_lints_every_file_once():

@@ -23,11 +23,13 @@ def tier_of(item):
 
 def assign_weekdays(items):
     """A test with more long cases than the week has nights runs each case on one night, in turn. The cases
-    are usually formats, conditions or seeds. Every test still runs every night."""
+    are usually formats, conditions or seeds. So every test runs every night, unless it is marked `weekly`."""
     nights = len(night.WEEKDAYS)
     cases_by_test = collections.defaultdict(list)
-    for item in items:
-        if tier_of(item) == "long":
+    for item in (item for item in items if tier_of(item) == "long"):
+        if weekly := item.get_closest_marker("weekly"):
+            item.extra_keyword_matches.add(night.keyword(night.WEEKDAYS.index(*weekly.args)))
+        else:
             cases_by_test[item.nodeid.partition("[")[0]].append(item)
     for test, cases in cases_by_test.items():
         if len(cases) > nights:
