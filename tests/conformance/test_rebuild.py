@@ -294,11 +294,11 @@ def test_a_lost_file_is_left_out_and_comes_back_with_its_upload(site):
     site.repair()
 
 
-def late_objects_of_all_formats(site):
+def late_objects_of_all_formats(site, kinds=FORMATS):
     """Takes away the indexes, and the files of one version of a package and of both versions of another.
     The files return after a first repair. Returns {format: (repository, versions meanwhile)}."""
     site.repair()
-    repos, late = {kind: site.repository(kind) for kind in FORMATS}, {}
+    repos, late = {kind: site.repository(kind) for kind in kinds}, {}
     for kind, repo in repos.items():
         some, every = packages_of(kind)
         kind.publish(site.admin, repo, some, "1.1.0", f"early {repo}")
@@ -350,9 +350,10 @@ def test_versions_are_listed_again_when_their_objects_arrive(relisted, kind):
 @pytest.mark.long
 def test_a_repair_names_the_versions_that_an_old_release_left_out(tmp_path):
     node = Node(str(tmp_path / "node"))
-    node.program = next(release for release in RELEASES if release.version == "0.5.0").program
+    old = next(release for release in RELEASES if release.version == "0.5.0")
+    node.program, kinds = old.program, [kind for kind in FORMATS if kind.name in old.formats]
     try:
-        meanwhile = late_objects_of_all_formats(DamageablePlace([node.start()], tmp_path))
+        meanwhile = late_objects_of_all_formats(DamageablePlace([node.start()], tmp_path), kinds)
         node.stop()
         node.program = None
         site = DamageablePlace([node.start()], tmp_path)
