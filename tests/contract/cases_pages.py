@@ -90,10 +90,11 @@ def _(s):
     s.expect((403, 404), "POST", url, body=form, headers=headers, as_=no_right_on_it(s, repo))
 
 
-@case("GET /dashboard/space", "200")
+@case("GET /dashboard/space", "200, 404")
 def _(s):
     s.repo()
     s.expect(200, "GET", "/dashboard/space", shape={"repositories": [{"size": int}], "packages": list})
+    s.expect(404, "GET", "/dashboard/space?repository=missing")
 
 
 @case("GET /repositories/:name/folders", "200, 404, permission on the repository")
