@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The garbage collector deletes objects that have had no name for a grace period. A *run* (garbage_collect)
- * works through the garbage in batches, oldest first:
+ * takes the oldest batch of garbage, and asks for another run if more is left. A backup holds it back.
  *
  *     batch_begin → deletions_start ⇄ on_deleted → the operation garbage.done → batch_end
  *

@@ -2,9 +2,9 @@
 /* Sends a file from upstream while it is stored.
  *
  * A *flight* (flight.h) is the one fetch of a file. Every request for the file *follows* it, and reads its
- * progress from a *view*. The bytes are *good* when all have arrived and are verified, and the flight is
- * *over* when the file is stored or the fetch has failed. A *turn* is the attempt to get the file from one
- * member. The view says how many bytes are `visible`, which means that they have arrived and can be read.
+ * progress from a *view*. Bytes are *visible* once they have arrived, and *good* when all have arrived and
+ * are verified. The flight is *over* when it has succeeded or failed. A *turn* is the attempt to get the file
+ * from one member. serve.h has the states of the reply, and what is known about each member.
  *
  * serve_join follows the flight. on_wake then runs whenever the flight has news, and takes the first step
  * that applies:
@@ -17,7 +17,8 @@
  *   5. bytes_await: begin the reply if enough bytes are here. Otherwise wait until the file is stored
  *      (serve_landed), or the flight fails (serve_failed).
  *
- * The last byte of a reply is held back until the digests are verified. */
+ * The last byte of a reply is held back until the digests are verified, except for a range that no digest
+ * could reject (`ends_unverified`). */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -310,7 +311,8 @@ static bool awaits_row(const struct serve *s, const struct flight_view *v)
     return s->refreshing || file_identify(&s->req->arena, proxy->type, s->want.path).belongs_to;
 }
 
-/* True if no byte may be sent before the whole file is stored, because only then can it be checked. */
+/* True if no byte may be sent before the whole file is stored, because only then can it be checked. A file
+ * that changes under one name has a cooldown for each content (*edition*). */
 static bool must_be_stored_first(struct serve *s, const struct flight_view *v)
 {
     bool may_be_in_cooldown = !edition_is_surely_allowed(s, v);
@@ -328,7 +330,8 @@ static bool plan_is_ready(const struct serve *s, const struct flight_view *v, co
 }
 
 /* Binds the flight to its present remote, since a client is about to get that remote's bytes. Another remote
- * may have answered since the view was taken, so it renews the view and the plan. False: do not begin. */
+ * may have answered since the view was taken, so it renews the view and the plan. False: that changes the
+ * decision, or the flight withholds its bytes from this follower. */
 static bool remote_pin(struct serve *s, struct flight_view *v, struct reply_plan *plan)
 {
     if (!flight_commits(&s->chase->follower, v))
@@ -337,8 +340,17 @@ static bool remote_pin(struct serve *s, struct flight_view *v, struct reply_plan
     return plan->status && !site_is_for_others(s, v->accept) && edition_is_surely_allowed(s, v);
 }
 
-/* Begins the reply while the file is still arriving, if that is safe and the flight has got far enough. True:
- * the request has its reply, which can also be a redirect to a folder. */
+/* Begins the reply while the file is still arriving. True: the request has its reply, which can also be a
+ * redirect to a folder. The reply waits in these cases:
+ *
+ *   - In a group, the bytes may differ from those of the member that first served this version.
+ *   - The file is a checksum or a new copy, which other nodes must learn of first (awaits_row).
+ *   - Only the whole file can be checked (must_be_stored_first).
+ *   - Too few bytes are here, the request's conditions need the digest, or the policy has changed
+ *     (plan_is_ready).
+ *   - The client resumes a download whose first bytes were never verified. If it can take the whole file
+ *     instead of its range, it gets that at once. Otherwise this is a case of must_be_stored_first from now
+ *     on (serve_resume.c). */
 /* NOLINTNEXTLINE(misc-no-recursion): it repeats once, without the request's range */
 static bool serve_try_begin(struct serve *s, struct flight_view *v)
 {
@@ -354,7 +366,7 @@ static bool serve_try_begin(struct serve *s, struct flight_view *v)
     struct reply_plan plan = reply_plan_of(s, v);
     if (!plan_is_ready(s, v, &plan))
         return false;
-    if (resume_is_in_doubt(s)) /* The client's first bytes may be wrong, so it gets the whole file. */
+    if (resume_is_in_doubt(s))
         return resume_begin_again(s) && serve_try_begin(s, v);
     if (plan_has_body(s, &plan)) {
         if (!remote_pin(s, v, &plan))
