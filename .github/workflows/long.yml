@@ -33,7 +33,7 @@ jobs:
     container: debian:12
     outputs:
       shards: ${{ steps.list.outputs.shards }}
-      share: ${{ steps.list.outputs.share }}
+      night: ${{ steps.list.outputs.night }} # A job that is repeated later keeps its cases and seeds.
     steps:
       - name: Install what the checkout and the caches need
         run: |
@@ -58,13 +58,9 @@ jobs:
           SCHEDULE: ${{ github.event.schedule }}
         run: |
           names=$(scripts/test --list-shards)
-          share=--week
-          case $SCHEDULE in
-            "17 2 * * *") share=--night=$(date +%F) ;;
-            "17 12 * * 1") names=newest ;;
-          esac
+          [ "$SCHEDULE" != "17 12 * * 1" ] || names=newest
           shards=$(jq --null-input --raw-input --compact-output '[inputs]' <<<"$names")
-          printf '%s\n' "shards=$shards" "share=$share" >>"$GITHUB_OUTPUT"
+          printf '%s\n' "shards=$shards" "night=$(date +%F)" >>"$GITHUB_OUTPUT"
 
   shard:
     needs: build
@@ -79,7 +75,8 @@ jobs:
       options: --privileged --init --shm-size 2g # as in test.yml
     env:
       SHARD: ${{ matrix.shard }}
-      SHARE: ${{ needs.build.outputs.share }}
+      NIGHT: ${{ needs.build.outputs.night }}
+      WEEK: ${{ !github.event.schedule && '--week' || '' }}
     steps:
       - name: Install git, without which the checkout has no history
         run: |
@@ -103,13 +100,21 @@ jobs:
         with:
           path: ${{ env.CCACHE_DIR }}
           key: compiler-${{ github.sha }}
-      - name: Keep the shard's clients, earlier releases, lint results and fuzz corpora
-        uses: actions/cache@v4
+          restore-keys: compiler-
+      - name: Restore the shard's clients, earlier releases, lint results and fuzz corpora
+        id: tools
+        uses: actions/cache/restore@v4
         with:
           path: ${{ env.PANTERA_TOOLS }}
-          key: long-${{ matrix.shard }}-${{ github.run_id }}
+          key: long-${{ matrix.shard }}-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: long-${{ matrix.shard }}-
-      - run: scripts/test long "$SHARE" --shard "$SHARD"
+      - run: scripts/test long --shard "$SHARD" --night "$NIGHT" ${WEEK:+"$WEEK"}
+      - name: Keep them, also after a failure. The newest clients are installed afresh each time.
+        if: ${{ !cancelled() && github.event.schedule && matrix.shard != 'newest' }}
+        uses: actions/cache/save@v4
+        with:
+          path: ${{ env.PANTERA_TOOLS }}
+          key: ${{ steps.tools.outputs.cache-primary-key }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

@@ -25,7 +25,7 @@ scripts/test NAME...             the tests of an area, format or file, without t
 scripts/test full                all tests except the long ones; this is what CI runs
 scripts/test long                tonight's share of the long tests
 scripts/test long --shard SHARD  one shard of that; repeat the option to run several
-scripts/test long NAME...        all long tests of an area, format or file
+scripts/test long NAME...        the long tests of an area, format or file, with the cases of all nights
 scripts/test all [NAME...]       the full tier and all long tests
 
 --night DATE   runs the share and the simulation's seeds of another night, such as 2027-01-04
@@ -43,6 +43,7 @@ BEYOND_QUICK = ("  scripts/test full: real clients, buckets, upgrades, the conso
 class Plan:
     steps: list[Step]
     not_run: tuple[str, ...] = ()
+    night: Night | None = None  # if it has long tests
 
 
 class Parser(argparse.ArgumentParser):
@@ -93,9 +94,9 @@ def perform_all(plan: list[Step]) -> list[Part]:
     return done + [future.result() for future in started]
 
 
-def other_nights(night: Night) -> tuple[str, ...]:
-    line = f"  the other nights' cases: add --week for those, or --night {night.date} to repeat this run"
-    return () if night.is_whole_week else (line, "")
+def long_plan(steps: list[Step], night: Night) -> Plan:
+    others = () if night.is_whole_week else ("  the other nights' cases, which --week adds", "")
+    return Plan(steps, others, night)
 
 
 def whole_plan(tier: Tier, resume: bool) -> Plan:
@@ -104,7 +105,7 @@ def whole_plan(tier: Tier, resume: bool) -> Plan:
     steps = [] if tier.name == "long" else Planner(Tier("full"), resume).full()
     if not tier.has_long:
         return Plan(steps, BEYOND_FULL)
-    return Plan(steps + Planner(Tier("long", tier.night), resume).long(), other_nights(tier.night))
+    return long_plan(steps + Planner(Tier("long", tier.night), resume).long(), tier.night)
 
 
 def date_of(text: str) -> datetime.date:
@@ -134,7 +135,7 @@ def plan_of(words: list[str]) -> Plan:
     if options.shard:
         if options.words != ["long"]:
             raise UsageError("only the whole long tier has shards; run scripts/test long --shard SHARD")
-        return Plan([step for name in options.shard for step in planner.shard(name)], other_nights(night))
+        return long_plan([step for name in options.shard for step in planner.shard(name)], night)
     if options.words in ([], ["quick"]):
         return Plan(planner.quick(), BEYOND_QUICK)
     if chosen:
@@ -155,6 +156,9 @@ def main(words: list[str]) -> int:
         print(f"scripts/test: {error}.\n\n{usage()}", file=sys.stderr)
         return 2
     print(f"scripts/test: the logs are in {parts.LOGS}", file=sys.stderr)
+    if plan.night:
+        print(f"scripts/test: to repeat or resume this run on another day, add {plan.night.options}",
+              file=sys.stderr)
     started = time.monotonic()
     interrupt.listen()
     try:

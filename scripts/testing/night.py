@@ -22,8 +22,9 @@ class Night:
     is_whole_week: bool = True
 
     @property
-    def name(self) -> str:
-        return "week" if self.is_whole_week else WEEKDAYS[self.date.weekday()]
+    def options(self) -> str:
+        """The options of scripts/test that choose this night."""
+        return f"--night {self.date}" + (" --week" if self.is_whole_week else "")
 
     @property
     def first_seed(self) -> int:

@@ -237,6 +237,8 @@ def quarter_of(seeds: range) -> range:
 
 
 def simulation(tier: Tier) -> list[Result]:
+    if tier.name == "all":
+        return simulation(Tier("full")) + simulation(Tier("long", tier.night))
     seeds = tier.seeds()
     return simulate("simulation", seeds) + simulate("simulation-remote", quarter_of(seeds), "--remote")
 
@@ -254,14 +256,17 @@ def fuzz_target(name: str, seconds: int) -> Result:
     """Each run adds its discoveries to the corpus, and the next one continues from there."""
     corpus, seeds = machine.tools_folder() / "fuzz-corpus" / name, ROOT / "tests/fuzz/corpus" / name
     corpus.mkdir(parents=True, exist_ok=True)
-    program = f"build/fuzz/tests/{name}"
-    command = [program, f"-max_total_time={seconds}", "-timeout=10", "-rss_limit_mb=2048",
-               f"-artifact_prefix={LOGS}/{name}-", corpus, *([seeds] if seeds.is_dir() else [])]
+    program = [f"build/fuzz/tests/{name}", "-timeout=10", "-rss_limit_mb=2048"]
+    command = [*program, f"-max_total_time={seconds}", f"-artifact_prefix={LOGS}/{name}-", corpus,
+               *([seeds] if seeds.is_dir() else [])]
     if run(name, command) == 0:
         return Result(name, "passed")
     saved = re.search(r"Test unit written to (\S+)", log_of(name).read_text(errors="replace"))
-    again = f"; to repeat it, run {program} {saved[1]}" if saved else ""
-    return Result(name, "failed", f"see {log_of(name)}{again}")
+    if not saved:
+        return Result(name, "failed", f"see {log_of(name)}")
+    failed_input = os.path.relpath(ROOT / saved[1], ROOT)
+    again = " ".join([f"scripts/build-preset fuzz {name} &&", *program, failed_input])
+    return Result(name, "failed", f"see {log_of(name)}; to repeat it, run {again}")
 
 
 def fuzz(tier: Tier) -> list[Result]:

@@ -51,11 +51,10 @@ class Planner:
 
     def recorded(self, name: str, action: Action, *packages: str) -> Step:
         """A step that a resumed run repeats as a whole, unless it has passed."""
-        key = f"{name} ({self.tier.night.name})"
-        subjects: list[Subject] = [key, *names.ROOT.glob(f"{name}/test_*.py")]  # Only chaos has such files.
+        subjects: list[Subject] = [name, *names.ROOT.glob(f"{name}/test_*.py")]  # Only chaos has such files.
 
         def run() -> list[Result]:
-            record = Record.of(self.tier.name)
+            record = Record.of(self.tier.name, self.tier.night.options if self.tier.has_long else "")
             if self.resume and all(map(record.has, subjects)):
                 return [Result(name, "passed earlier")]
             record.remove(*subjects)

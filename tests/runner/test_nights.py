@@ -10,8 +10,9 @@ import sys
 import pytest
 
 from testing import __main__ as program
-from testing import names, parts
+from testing import names, parts, plans, record
 from testing.night import Night
+from testing.report import Result
 
 WEEK = [Night(datetime.date(2027, 1, day), is_whole_week=False) for day in range(4, 11)]
 SAMPLE = """
@@ -81,7 +82,19 @@ def test_each_night_has_its_own_seeds_but_the_full_tier_keeps_its_own():
     (["long", "npm"], True)])
 def test_a_run_that_leaves_cases_to_other_nights_says_so(words, is_whole_week):
     plan = program.plan_of([*words, "--night", "2027-01-05"])
-    assert any("--night 2027-01-05" in line for line in plan.not_run) != is_whole_week
+    assert any("the other nights" in line for line in plan.not_run) != is_whole_week
+
+
+def test_a_part_that_passed_on_one_night_is_repeated_on_another(monkeypatch, tmp_path):
+    monkeypatch.setattr(record, "FOLDER", tmp_path)
+
+    def outcome(night):
+        planner = plans.Planner(parts.Tier("long", night), resume=True)
+        return planner.recorded("simulation", lambda: [Result("a", "passed")]).action()[0].outcome
+
+    next_monday = Night(datetime.date(2027, 1, 11), is_whole_week=False)
+    nights = [WEEK[0], next_monday, Night(WEEK[0].date), WEEK[0]]
+    assert [outcome(night) for night in nights] == ["passed"] * 3 + ["passed earlier"]
 
 
 def test_a_failed_seed_comes_with_the_command_that_repeats_it(monkeypatch):
@@ -101,5 +114,5 @@ def test_a_fuzzer_keeps_its_corpus_and_names_the_input_that_failed(monkeypatch, 
     monkeypatch.setenv("PANTERA_TOOLS", str(tmp_path / "tools"))
     fail_with(monkeypatch, "artifact_prefix='x'; Test unit written to build/test/fuzz_xml-crash-1a\n")
     result = parts.fuzz_target("fuzz_xml", 1)
-    assert result.reason.endswith("build/fuzz/tests/fuzz_xml build/test/fuzz_xml-crash-1a")
+    assert result.reason.endswith("fuzz_xml -timeout=10 -rss_limit_mb=2048 build/test/fuzz_xml-crash-1a")
     assert (tmp_path / "tools/fuzz-corpus/fuzz_xml").is_dir()
