@@ -95,11 +95,14 @@ def test_an_index_that_ends_its_helper_is_a_bad_gateway(admin):
 
 
 def test_a_helper_serves_one_repository(admin):
-    started = figure_of(admin, STARTED)
+    """The node also reads each new package in the background, which can need another helper."""
     for repo in ("one", "two"):
-        for version in ("1.0.0", "2.0.0"):
-            assert publish(admin, repo, version).status == 201
-    assert figure_of(admin, STARTED) == started + 2
+        started = figure_of(admin, STARTED)
+        assert publish(admin, repo).status == 201
+        assert figure_of(admin, STARTED) > started, "the idle helper of another repository was used"
+        for major in range(2, 12):
+            assert publish(admin, repo, f"{major}.0.0").status == 201
+        assert figure_of(admin, STARTED) <= started + 5, "the repository's own helper was not used again"
 
 
 @pytest.mark.parametrize("victims", [slice(1, None), slice(0, 1)], ids=["helpers", "starter"])
