@@ -49,7 +49,8 @@ def run(*command: str, env: dict[str, str] | None = None) -> Run:
 
 
 def failure(result: Run) -> ToolError:
-    output = (result.stdout + result.stderr).strip()[-2000:]
+    """Standard output comes last, so that clang-tidy's long list of headers does not displace its finding."""
+    output = (result.stderr + result.stdout).strip()[-2000:]
     return ToolError(f"{Path(result.args[0]).name} ended with status {result.returncode}: {output}")
 
 

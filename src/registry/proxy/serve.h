@@ -89,10 +89,10 @@ struct serve { /* the request's memory */
     uint64_t index_stamp; /* of the current member's index, from before the question */
     uv_timer_t *patience; /* or NULL */
     int64_t begun_ms;     /* wall clock */
-    bool has_rechecked;   /* the indexes, before a 404 */
     /* The former want.path, if that now names the copy for the client's Accept (serve_site.c). Or NULL. */
     const char *plain_path;
     bool has_site_headers;
+    bool has_rechecked;   /* the indexes, before a 404 */
     bool lost_once;       /* a copy without object is fetched again only once */
     bool tried_copy;      /* try_copy has run */
     bool unreachable;     /* the current member has the file, but its store fails */
