@@ -25,7 +25,8 @@
 /* An operator who reacts to the failure deletes files, and expects that to free space. */
 enum { FULL_FOR_MS = 10 * 60 * 1000 };
 
-struct shortage {      /* the last one of a store; all zeros if there is none */
+/* Records the last time that a store ran out of space. All fields are zero if it has not. */
+struct shortage {
     uint64_t until_ms; /* monotonic; then it is forgotten */
     int64_t size;      /* of the object that did not fit */
     enum shortage_source source;
