@@ -19,6 +19,10 @@ from backups import check
 
 KINDS = {"memory": 1, "disk": 2, "network": 3}
 BODY = os.urandom(100_000)
+# An upload has thousands of allocations, and most failures cost a restart. Each case therefore takes every
+# 14th allocation, and the long tier spreads the cases over the week.
+STRIDE = 14
+in_shares = pytest.mark.parametrize("first", range(1, STRIDE + 1))
 
 
 class Injector:
@@ -64,13 +68,13 @@ def recover(node, client):
     return ended[0] if ended else None
 
 
-def fail_each_call(injector, node, kind):
+def fail_each_call(injector, node, kind, first=1, stride=1):
     client, statuses, outcomes = Client(node, timeout=60), {}, collections.Counter()
     patient = Patient(node).login()
     patient.put_repo("files")
     client.authorization = patient.authorization
     recover(node, client)
-    for nth in range(1, 20000):
+    for nth in range(first, 20000, stride):
         path = f"/files/{nth}"
         call, status = injector.upload(client, path, kind, nth)
         if not call:
@@ -94,18 +98,26 @@ def fail_each_call(injector, node, kind):
     return f"{len(statuses)} calls failed in turn: {dict(outcomes)}"
 
 
-@pytest.mark.parametrize("kind", ["disk", pytest.param("memory", marks=pytest.mark.long)])
-def test_each_call_fails_once_with_a_folder(make_node, tmp_path, kind):
+def test_each_disk_call_fails_once(make_node, tmp_path):
     injector = Injector(tmp_path)
     node = make_node({"workers": 1}, injector.env)
-    figure(f"{kind}, fs: {fail_each_call(injector, node, kind)}")
+    figure(f"disk, fs: {fail_each_call(injector, node, 'disk')}")
 
 
 @pytest.mark.long
-def test_each_allocation_fails_once_with_a_bucket(make_node, tmp_path, bucket, s3_prefix):
+@in_shares
+def test_each_allocation_fails_once_with_a_folder(make_node, tmp_path, first):
+    injector = Injector(tmp_path)
+    node = make_node({"workers": 1}, injector.env)
+    figure(f"memory, fs: {fail_each_call(injector, node, 'memory', first, STRIDE)}")
+
+
+@pytest.mark.long
+@in_shares
+def test_each_allocation_fails_once_with_a_bucket(make_node, tmp_path, bucket, s3_prefix, first):
     injector = Injector(tmp_path)
     node = make_node({"workers": 1, "storage": bucket.storage(s3_prefix)}, injector.env)
-    figure(f"memory, s3: {fail_each_call(injector, node, 'memory')}")
+    figure(f"memory, s3: {fail_each_call(injector, node, 'memory', first, STRIDE)}")
 
 
 def test_each_network_call_fails_once(make_cluster, tmp_path, bucket, s3_prefix):
