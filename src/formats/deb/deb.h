@@ -107,6 +107,8 @@ bool deb_stanza_next(struct arena *a, const char *index, const char **at,
                      struct suite_entry *ret);               /* suite_joint.next */
 bool deb_is_relation_field(const char *name, size_t length); /* Depends and its relatives */
 bool deb_relations_valid(const char *value);                 /* apt can read such a field's value */
+const char *deb_strip_provides(struct arena *a, const char *text, size_t size,
+                               const struct suite_names *names); /* suite_joint.strip_provides */
 
 /* download.c: answers a GET of a package's file through a proxy or a group. */
 void deb_download(struct http_request *req, const struct repo *repo, const char *path);

@@ -226,6 +226,7 @@ const struct suite_joint deb_joint = {
     .base = joint_base,
     .parts = joint_parts,
     .next = deb_stanza_next,
+    .strip_provides = deb_strip_provides,
     .belongs = joint_belongs,
 };
 DOCUMENT_NAMED(deb_joint.blocks);

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "src/formats/deb/deb.h"
 
@@ -209,4 +210,52 @@ bool deb_stanza_next(struct arena *a, const char *index, const char **at, struct
         ret->size = strlen(ret->text);
     }
     return true;
+}
+
+/* --- provided names --- */
+
+/* Returns the field Provides without its protected names, or "" if none is left. NULL: it has none. */
+static const char *provides_strip(struct arena *a, char *value, const struct suite_names *names)
+{
+    struct strbuf field = strbuf_in(a);
+    bool is_changed = false;
+
+    for (const char *item; (item = strsep(&value, ",|"));) {
+        item += strspn(item, BLANKS);
+        if (!*item)
+            continue;
+        if (names->is_protected(names, arena_strndup(a, item, strcspn(item, BLANKS "(:"))))
+            is_changed = true;
+        else
+            strbuf_printf(&field, "%s%s",
+                          field.length ? ", " : "Provides: ", value_copy(a, item, item + strlen(item)));
+    }
+    if (field.length)
+        strbuf_puts(&field, "\n");
+    return is_changed ? field.text : NULL;
+}
+
+/* Replaces stays. It never makes apt choose a package, and apt compares it with the installed package's. */
+const char *deb_strip_provides(struct arena *a, const char *text, size_t size,
+                               const struct suite_names *names)
+{
+    static const char name[] = "Provides:";
+    const char *kept = text; /* the text from here on is not in `stanza` yet */
+    struct strbuf stanza = strbuf_in(a);
+
+    for (const char *line = text, *end; !is_stanza_end(line); line = end) {
+        end = field_end(line);
+        if (strncasecmp(line, name, strlen(name)) != 0)
+            continue;
+        const char *field = provides_strip(a, value_copy(a, line + strlen(name), end), names);
+        if (!field)
+            continue;
+        strbuf_add(&stanza, kept, (size_t)(line - kept));
+        strbuf_puts(&stanza, field);
+        kept = end;
+    }
+    if (kept == text)
+        return NULL;
+    strbuf_add(&stanza, kept, (size_t)(text + size - kept));
+    return stanza.text;
 }

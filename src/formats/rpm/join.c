@@ -194,6 +194,7 @@ const struct suite_joint rpm_joint = {
     .name = joint_name,
     .parts = joint_parts,
     .next = rpm_entry_next,
+    .strip_provides = rpm_strip_provides,
     .merge = rpm_merge,
     .belongs = joint_belongs,
 };

@@ -51,6 +51,10 @@ bool rpm_entry_next(struct arena *a, const char *index, const char **at,
 /* The URL of a `location` with these attributes xml:base and href; NULL: the file is beside repodata. */
 const char *rpm_url_elsewhere(struct arena *a, const char *base, const char *href);
 
+/* provides.c: suite_joint.strip_provides */
+const char *rpm_strip_provides(struct arena *a, const char *text, size_t size,
+                               const struct suite_names *names);
+
 /* merge.c: comps.xml, updateinfo.xml and modules.yaml */
 enum err rpm_merge(const char *index, const char *text, size_t size, struct buf *ret,
                    struct why *why); /* suite_joint.merge */

@@ -131,3 +131,16 @@ def test_dput_uploads_source_and_binary(shop, tmp_path):
     assert list(apt.download("demo").values()) == [(tmp_path / "demo_1.0_all.deb").read_bytes()]
     apt.run("source", "--download-only", "demo")
     assert (apt.dir / "demo_1.0.dsc").read_bytes() == (tmp_path / "demo_1.0.dsc").read_bytes()
+
+
+def test_apt_takes_no_upstream_package_in_place_of_a_hosted_one(shop, tmp_path):
+    """The hosted version is too old for `app`, so apt looks for a package that provides the name."""
+    suite, ours, app = shop.word(), shop.word(), shop.word()
+    text = f"Provides: {ours} (= 9)\nReplaces: {ours}\n" + stanza(shop.up, "", "other", "1", "pool/other.deb")
+    apt_suite(shop.up, f"dists/{suite}/", {INDEX: text})
+    for data in (small_deb(ours, "1"), small_deb(app, "1", more=f"Depends: {ours} (>= 2)\n")):
+        shop.client.put(f"/hosted/dists/{suite}/main/", data)
+    apt = Apt(tmp_path, shop.node, "group", suite, key="group")
+    assert fetched(apt, ours) == [small_deb(ours, "1")]
+    with pytest.raises(AssertionError, match="unmet dependencies"):
+        fetched(apt, app)

@@ -6,8 +6,8 @@ import re
 
 import pytest
 
-from deb_kit import small_deb
-from vendors import FIELDS, Shop, apt_sees, apt_suite, digest, stanza
+from deb_kit import small_deb, stanzas
+from vendors import FIELDS, Shop, apt_sees, apt_suite, digest, stanza, unpacked
 
 INDEX = "main/binary-amd64/Packages"
 
@@ -206,6 +206,27 @@ def test_the_first_upload_changes_no_field_and_loses_no_package(shop, roots):
     assert release.startswith(fields)
     assert "Signed-By" not in release
     assert apt_sees(shop.client, f"/group/dists/{suite}/") == [("tool", "1"), (ours, "1")]
+
+
+def test_an_upstream_cannot_provide_a_protected_name(shop):
+    suite, ours = shop.word(), shop.word()
+    provides = {"some": f"{ours} (= 9), mta (= 1),\n acme-a:any, {ours}-dev", "only": ours, "none": "a,b"}
+    text = "".join(
+        f"provides: {names}\nDepends: {ours}\n" + stanza(shop.up, "", name, "1", f"pool/{name}.deb")
+        for name, names in provides.items()
+    )
+    apt_suite(shop.up, f"dists/{suite}/", {INDEX: text})
+    shop.client.put(f"/hosted/dists/{suite}/main/", small_deb(ours, "1", more="Provides: acme-a\n"))
+    shop.client.must("PATCH", "/repositories/group", {"repo": {"deny_upstream": ["acme-*"]}})
+
+    index = unpacked(shop.client.get(f"/group/dists/{suite}/{INDEX}.gz").body).decode()
+    found = {s["Package"]: (s.get("Provides", s.get("provides")), s.get("Depends")) for s in stanzas(index)}
+    assert found == {
+        ours: ("acme-a", None),
+        "some": (f"mta (= 1), {ours}-dev", ours),
+        "only": (None, ours),
+        "none": ("a,b", ours),
+    }
 
 
 @pytest.mark.parametrize(

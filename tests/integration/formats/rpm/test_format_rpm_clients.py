@@ -97,3 +97,18 @@ def test_dnf_reads_a_repository_before_and_after_its_first_package(shop, tmp_pat
         dnf.run("makecache")
     shop.client.put("/new/x.rpm", rpm(tmp_path, "first", "1").read_bytes())
     assert [installed(dnf, "first") for dnf in clients] == ["1", "1"]
+
+
+def test_dnf_takes_no_upstream_package_in_place_of_a_hosted_one(shop, tmp_path):
+    ours, other = shop.word(), shop.word()
+    claims = f"Obsoletes: {ours} < 9\nProvides: {ours} = 9"
+    publish(shop, ours, tmp_path / "files", {"other.rpm": rpm(tmp_path, other, "1", claims).read_bytes()})
+    shop.client.put(f"/hosted/{ours}/x.rpm", rpm(tmp_path, ours, "1").read_bytes())
+    dnf = dnf_of(shop, tmp_path, "group", ours)
+    for command in (("install", ours), ("upgrade",)):
+        dnf.run(*command)
+        assert run("rpm", "--root", dnf.root, "-qa", "--qf", "%{NAME} ").split() == [ours]
+    with pytest.raises(AssertionError, match=f"conflicts with {ours}"):
+        dnf.run("install", other)
+    dnf.run("install", "--allowerasing", other)
+    assert run("rpm", "--root", dnf.root, "-qa", "--qf", "%{NAME} ").split() == [other]

@@ -142,6 +142,30 @@ def test_groups_of_all_members_are_in_one_list(shop, types):
     assert [e.text for e in ElementTree.fromstring(found["group"]).iter("id")] == ["ours", "theirs"]
 
 
+@pytest.mark.parametrize("conflicts", [[], ["rival"]])
+def test_an_upstream_cannot_provide_or_obsolete_a_protected_name(shop, conflicts):
+    root, ours = f"{shop.word()}/", shop.word()
+    protected = (
+        f'<rpm:entry name="{ours}" flags="EQ" ver="9"/>\n<rpm:entry name="{ours}(x86-64)"/>'
+        f"<rpm:entry ver='>' name = '&#118;{ours[1:]}'> </rpm:entry><rpm:entry name=\"acme-a\"/>"
+    )
+    kept = [f"{ours}-devel", f"{ours}(Some::Module)", "acme-a.so.1()(64bit)"]
+    entries = "<!-- </rpm:provides> -->" + protected + "".join(f'<rpm:entry name="{name}"/>' for name in kept)
+    lists = "".join(f"<rpm:{kind}>{entries}</rpm:{kind}>" for kind in ("provides", "requires", "obsoletes"))
+    lists += "".join(f'<rpm:conflicts><rpm:entry name="{name}"/></rpm:conflicts>' for name in conflicts)
+    text = rpm_entry(shop.up, root, "other", "1", "other.rpm")
+    rpm_repodata(shop.up, root, text.replace("</package>", f"<format>{lists}</format></package>"))
+    shop.client.put(f"/hosted/{root}x.rpm", small_rpm(ours, "1"))
+    shop.client.must("PATCH", "/repositories/group", {"repo": {"deny_upstream": ["acme-*"]}})
+
+    hosted, other = ElementTree.fromstring(dnf_reads(shop.client, f"/group/{root}")["primary"])
+    found = {names.tag.split("}")[1]: [e.get("name") for e in names] for names in other.find("{*}format")}
+    removed = [ours, f"{ours}(x86-64)", ours, "acme-a"]
+    assert found["provides"] == found["obsoletes"] == kept
+    assert (found["requires"], found["conflicts"]) == (removed + kept, conflicts + removed)
+    assert hosted.find("{*}name").text == ours
+
+
 @pytest.mark.parametrize(
     "empty", [b"<updates/>", b'<?xml version="1.0"?>\n<updates />\n', b"<updates>\n</updates>"]
 )
