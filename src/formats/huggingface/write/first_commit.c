@@ -88,6 +88,18 @@ static void on_allowed_head(struct http_request *req, enum err e, const struct w
     call_resume(call);
 }
 
+static bool head_is_refused(const struct hub_call *call, const struct repo *proxy, const json_t *facts)
+{
+    json_int_t released_ms = json_integer_value(json_object_get(facts, "released_ms"));
+    const struct policy_named head = { .package = call->at.model.package,
+                                       .version = call->foreign_head,
+                                       .released_ms = released_ms > 0 ? released_ms : 0 };
+    int64_t until_ms;
+    struct why why;
+
+    return registry_judge(worker_of(call->req), proxy, &head, &why, &until_ms) != OK;
+}
+
 /* A failure of upstream does not stop an upload. */
 static void on_head(struct http_request *req, enum err e, const struct why *why, const char *data,
                     size_t size, void *arg)
@@ -97,11 +109,12 @@ static void on_head(struct http_request *req, enum err e, const struct why *why,
     const struct repo *member = registry_repo(worker_of(req)->registry, json_get_text(facts, "member"));
 
     call->foreign_head = json_string_at(facts, "commit");
-    if (!call->foreign_head || !member || repository_kind(member) == REPO_LOCAL) {
+    if (!call->foreign_head || !member || repository_kind(member) == REPO_LOCAL ||
+        !head_is_refused(call, member, facts)) {
         call_resume(call);
         return;
     }
-    /* If policy refuses the head, clients see an earlier commit as `main`. */
+    /* Clients see an earlier commit as `main` instead. */
     struct document allowed = hub_allowed_document(call->arena, &call->at.model, call->foreign_head);
     registry_document_read(req, member, &allowed, on_allowed_head, call);
 }

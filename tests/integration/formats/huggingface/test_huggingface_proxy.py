@@ -252,10 +252,10 @@ def test_the_first_write_starts_at_the_head_that_the_group_has_shown(place, hub,
     def commit(revision, parent):
         return post(f"commit/{revision}", commit_body({"ours.txt": b"ours"}, parentCommit=parent))
 
-    head = hub.commit(FILES)
+    older, head = hub.commit(FILES), hub.commit(FILES)
     hosted = place.repository(KIND)
     group = group_of(place, hosted, proxy_of(place, hub), upload_to=hosted)
-    assert (commit("main", "f" * 40), post("branch/dev", startingPoint="f" * 40)) == (412, 404)
+    assert (commit("main", older), post("branch/dev", startingPoint=older)) == (412, 404)
     assert (post("branch/main"), post("tag/main", tag="a..b")) == (409, 400)
     assert get(place, group, "config.json").headers["X-Repo-Commit"] == head
 
