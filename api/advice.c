@@ -35,7 +35,8 @@ const char *api_repository_type(struct http_request *req, const char *name)
 {
     struct repository_row row;
 
-    if (!name || repository_get(worker_of(req)->reader, &req->arena, name, &row) != OK)
+    if (!name || !may_see(principal_of(req), name) ||
+        repository_get(worker_of(req)->reader, &req->arena, name, &row) != OK)
         return NULL;
     return row.type;
 }

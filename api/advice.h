@@ -37,7 +37,8 @@ void advise_repository_deletion(struct http_request *req, const char *name);
 void advise_storage_location(struct http_request *req, int64_t repo_id, const char *name,
                              const json_t *config);
 
-/* Reads past the registry's cache, which does not know drafts. NULL: there is no such repository. */
+/* Reads past the registry's cache, which does not know drafts. NULL: there is no such repository, or
+ * the caller is not allowed to see it. */
 const char *api_repository_type(struct http_request *req, const char *name);
 /* Says how much a change of the repository's `keep_deleted` will purge. `repo` has its new keys. */
 void advise_keep_deleted(struct http_request *req, const char *name, const json_t *repo);

@@ -122,6 +122,17 @@ def test_a_group_gives_no_say_over_members_that_the_caller_cannot_read(bench, pa
     assert status(bench, group) == 403
 
 
+def test_a_dry_run_does_not_tell_a_hidden_repository_from_a_missing_one(bench):
+    proxy, group = nested_group(bench, days=1)
+    reader = reader_of(bench, group, api_cooldown_permissions=["read", "write"])
+    for name in ("missing", proxy, bench.repository("npm")):
+        body = {"repo": name, "package": "lib", "version": "[1,2)", "reason": "ours"}
+        headers = {"Pantera-Assume": f"repository:{name}:maven-proxy", "Content-Type": "application/json"}
+        answer = reader.request(bench.node.api_port, "POST", "/api/v1/cooldown/exemptions?dry_run=true",
+                                json.dumps(body).encode(), headers)
+        assert answer.json() == {"dry_run": True, "change": "create"}
+
+
 def test_affected_shows_a_reader_what_the_group_offers(bench):
     proxy, group = nested_group(bench, days=30)
     assert status(bench, group) == 200
