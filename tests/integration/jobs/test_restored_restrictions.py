@@ -11,6 +11,7 @@ from drivers import FORMATS
 from pantera import PASSWORD, Client, Node, wait_until
 from people import Person, new_token, totp
 from shipping import moment, wait_shipped
+from signed_images import Key
 
 NEW_PASSWORD = "Another-Password-2!"
 BAD_DIGEST = "sha256:" + hashlib.sha256(b"bad").hexdigest()
@@ -109,6 +110,20 @@ def test_the_operator_can_decline(incident, make_node):
     incident.later_token.at(new.node).get("/libs/good", 401)
     incident.kept.at(new.node).get("/libs/bad")
     incident.kept.at(new.node).put("/libs/new", b"new")
+
+
+def test_a_dry_run_lists_later_changes_of_a_repositorys_policy(make_node, tmp_path):
+    site = BackupSite(make_node(), tmp_path / "backups")
+    site.put_repository("images", "docker")
+    start_shipping(site)
+    time = moment()
+    keys = {"trusted_keys": Key(tmp_path / "key").public, "third_party": True,
+            "pulls": {"refuse_from": "high"}}
+    site.put_repository("images", "docker", **keys)
+    wait_shipped(site.admin)
+    cli = site.cli()
+    told = cli("backup", "restore", "backups", "--time", time, "--dry-run") + cli.err
+    assert all(f"the key '{key}' of 'images' was changed" in told for key in keys), told
 
 
 @pytest.mark.long
