@@ -47,7 +47,7 @@ json_t *registry_deleted_tags(struct worker *w, struct arena *a, const struct re
 void commit_restore(struct commit *c, const char *path);
 /* Chooses the copies that the commit's restores take. */
 void commit_restore_from(struct commit *c, struct deleted_choice choice);
-/* As stage_look, for the bytes of a deleted file. */
+/* As stage_look, for the bytes of a deleted file. DIGEST_MISMATCH: they are lost. */
 void registry_look_deleted(struct worker *w, const struct deleted_row *row, stage_look_fn *look,
                            stage_looked_cb *done, void *arg);
 /* The same for the newest copy of a path. False: no copy is kept, and nothing is called. */

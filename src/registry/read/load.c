@@ -496,6 +496,7 @@ void stage_fd(struct stage *s, int64_t limit, registry_fd_cb *done, void *arg)
     struct load *l = load_new(s->worker, arg);
 
     check(s->state == STAGE_READY);
+    l->tells_lost = s->tells_lost;
     l->want_fd = true;
     l->done_fd = done;
     l->size = stage_size(s);

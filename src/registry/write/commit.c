@@ -380,6 +380,23 @@ static void on_refused(struct task *task)
     commit_end(c, c->err, &c->why);
 }
 
+static void commit_propose(struct commit *c)
+{
+    c->proposal = (struct proposal){ .op = "artifact.commit",
+                                     .args = json_incref(c->args),
+                                     .home = &c->worker->loop,
+                                     .on_done = on_committed };
+    cluster_propose(c->worker->cluster, &c->proposal);
+}
+
+static void on_undo_checked(enum err e, const struct why *why, void *arg)
+{
+    if (e == OK)
+        commit_propose(arg);
+    else
+        commit_end(arg, e, why);
+}
+
 void commit_run(struct commit *c, commit_cb *done, void *arg)
 {
     c->done = done;
@@ -392,13 +409,11 @@ void commit_run(struct commit *c, commit_cb *done, void *arg)
     if (c->err != OK) {
         c->task.run = on_refused;
         loop_post(&c->worker->loop, &c->task);
-        return;
+    } else if (json_object_get(c->args, "deletion_id")) {
+        undo_check(c->worker, c->args, on_undo_checked, c);
+    } else {
+        commit_propose(c);
     }
-    c->proposal = (struct proposal){ .op = "artifact.commit",
-                                     .args = json_incref(c->args),
-                                     .home = &c->worker->loop,
-                                     .on_done = on_committed };
-    cluster_propose(c->worker->cluster, &c->proposal);
 }
 
 void commit_drop(struct commit *c)

@@ -186,10 +186,12 @@ static void on_read_adopted(struct stage *s, enum err e, const struct why *why, 
     struct reading *r = arg;
 
     r->stage = s;
-    if (e)
+    if (e) {
         on_looked(e, why, r);
-    else
-        stage_look(s, INT64_MAX, look_on, on_looked, r);
+        return;
+    }
+    s->tells_lost = true;
+    stage_look(s, INT64_MAX, look_on, on_looked, r);
 }
 
 void registry_look_deleted(struct worker *w, const struct deleted_row *row, stage_look_fn *look,

@@ -47,6 +47,7 @@ struct stage {
     bool told;               /* `task` is posted */
     struct parking *parking; /* only for stage_index */
     char etag[67];
+    bool tells_lost; /* stage_fd gives DIGEST_MISMATCH if the object is missing */
 };
 
 /* Makes a finished stage of an object that somebody else owns: a session or a deleted file.
@@ -100,6 +101,11 @@ struct commit *commit_new_as(struct worker *w, const struct repo *repo, const ch
 void commit_or_again(struct commit *c);
 /* Takes an item of artifact.commit. NULL: it was NULL or one too many, so commit_run will fail. */
 json_t *commit_add(struct commit *c, json_t *item, const char *what);
+
+/* Looks for the objects of the deleted files that a commit with these arguments would restore. CONFLICT,
+ * always later: one is missing. An undo does not depend on its stores, so any other failure gives OK. Calls
+ * `done` at once if there is nothing to look for. Borrows `args` until then. */
+void undo_check(struct worker *w, const json_t *args, commit_cb *done, void *arg);
 
 /* As registry_load, but the caller has to free() the bytes (NULL after an error). */
 void registry_load_keep(struct worker *w, const struct repo *repo, const char *path, size_t limit,

@@ -9,6 +9,7 @@ import re
 import pytest
 
 import image_kinds
+from backup_site import objects
 from command_line import FAILED, NOT_FOUND, Cli
 from deletions import Deletions
 from drivers import FORMATS
@@ -105,6 +106,36 @@ def test_a_skipped_version_fails_the_command_and_can_be_restored_later(place, cl
     assert MAVEN.delete(admin, repo, package, "1.0").status < 300
     cli("deletion", "undo", deletion)
     assert MAVEN.download(admin, repo, package, "1.0").body == old
+
+
+def test_a_lost_file_is_skipped_until_its_content_is_back(place, cli, admin):
+    repo = place.repository(KINDS["file"])
+    for name in "intact", "lost":
+        admin.put(f"/{repo}/old/{name}", f"{repo} {name}".encode())
+    cli("file", "delete", repo, "old", "--recursive")
+    deletion = printed_id(cli)
+    (lost,) = objects(admin.node.dir, f"{repo} lost".encode())
+    lost.unlink()
+    cli("deletion", "undo", deletion, code=FAILED)
+    assert "'old/lost' is missing from storage" in cli.err and "1 restored, 1 skipped" in cli.err
+    lost.write_text(f"{repo} lost")
+    cli("deletion", "undo", deletion)
+    assert admin.get(f"/{repo}/old/lost").body == f"{repo} lost".encode()
+
+
+def test_a_lost_manifest_stops_neither_the_undo_nor_the_purge_of_other_images(place, cli, admin, images):
+    repo, deletions = place.repository(KINDS["docker"]), {}
+    for tag in "lost", "purged":
+        images.push(f"{repo}/app", image_of(repo + tag, repo.encode()), tag)
+    manifest = admin.get(f"/v2/{repo}/app/manifests/lost").body
+    for tag in "lost", "purged":
+        digest = sha(admin.get(f"/v2/{repo}/app/manifests/{tag}").body)
+        cli("package", "delete", repo, "app", digest)
+        deletions[tag] = printed_id(cli)
+    objects(admin.node.dir, manifest)[0].unlink()
+    cli("deletion", "undo", deletions["lost"], code=FAILED)
+    assert "skipped" in cli.err
+    cli("deletion", "purge", deletions["purged"])
 
 
 def test_a_version_with_a_purged_file_stays_deleted(place, cli, admin):
