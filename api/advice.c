@@ -314,7 +314,7 @@ void advise_storage_deletion(struct http_request *req, int64_t repo_id, const ch
     if (count > 0)
         reply_warn(req,
                    "%lld deleted %s this storage. To undo such a deletion, you must keep the storage's files "
-                   "and create it again",
+                   "and create it again. Backups no longer include those files",
                    (long long)count, count == 1 ? "repository needs" : "repositories need");
 }
 

@@ -178,7 +178,7 @@ static enum err handle_bad(struct check *c, struct why *why)
         if (c->repairs)
             e = repair_object(&c->repair, c->store, c->name, bad, &from, why);
         if (!e && !from && object_is_spare(c->job->worker.reader, key))
-            job_warn(c->job, "the content of %s is lost, so its deletion can no longer be undone", user);
+            job_lose_spare(c->job, c->job->worker.reader, key);
         else if (!e && !from && c->repairs && !bad->archived)
             rebuild_later(c, bad);
         else if (!e)
@@ -293,12 +293,17 @@ static enum err check_folder(struct check *c, unsigned first, struct why *why)
 
 /* --- all --- */
 
-/* A restored copy inherits storages in which it has no artifacts. They may be lost with the first cluster. */
+/* A restored copy inherits storages in which it has no artifacts. They may be lost with the first cluster.
+ * A deleted storage may be gone too. */
 static bool store_may_be_skipped(const struct check *c)
 {
     struct meta_reader *reader = c->job->worker.reader;
     struct storage_claim claim;
+    struct alias_row alias;
 
+    if (alias_of_store(reader, &c->job->arena, c->name, &alias) == OK && alias.is_deleted &&
+        storage_serves_undo(reader, c->name))
+        return true;
     return !c->deletes_surplus && storage_claim_get(reader, c->name, CLAIM_ARTIFACTS, &claim) &&
            storage_claim_is_dormant(&claim, takeover_get(reader));
 }

@@ -50,6 +50,8 @@ const char *job_losses(struct job *j); /* the message, in the job's arena; NULL:
 /* Reports a problem that does not make the job fail. The list `warnings` of the progress keeps the first
  * texts, each once, and the log has all of them. */
 void job_warn(struct job *j, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* Warns that a spare object (object_is_spare) is lost. These warnings fill only half of the list. */
+void job_lose_spare(struct job *j, struct meta_reader *metadata, const char *key);
 
 /* True for the errors of a transfer whose source is missing or damaged. */
 static inline bool err_is_loss(enum err e)

@@ -15,6 +15,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/base/strbuf.h"
+#include "pantera/meta/backup.h"
 #include "pantera/meta/job.h"
 #include "pantera/meta/secret.h"
 #include "src/jobs/backup/continuous/log.h"
@@ -176,6 +177,18 @@ void job_warn(struct job *j, const char *fmt, ...)
         json_array_append_new(warnings, json_text_foreign(text, strlen(text)));
     else if (json_array_size(warnings) == WARNINGS_KEPT)
         json_array_append_new(warnings, json_string("see the leader's log for more warnings"));
+}
+
+void job_lose_spare(struct job *j, struct meta_reader *metadata, const char *key)
+{
+    const char *user = object_deleted_user(metadata, &j->arena, key), *file = user ? user : key;
+
+    if (json_array_size(json_object_get(j->progress, "warnings")) < WARNINGS_KEPT / 2) {
+        job_warn(j, "the content of %s is lost, so it can no longer be restored", file);
+        return;
+    }
+    log_warn("jobs", "%s (job %lld): the content of %s is lost", j->kind, (long long)j->id, file);
+    job_warn(j, "more deleted files are lost; the leader's log lists them");
 }
 
 void job_lose(struct job *j, const char *fmt, ...)

@@ -81,9 +81,7 @@ static void lose(struct copying *c, const struct object_record *r, const struct 
         return;
     }
     if (object_is_spare(c->metadata, key)) {
-        const char *file = object_user(c->metadata, &c->job->arena, key);
-        job_warn(c->job, "the content of %s is lost, so its deletion can no longer be undone",
-                 file ? file : key);
+        job_lose_spare(c->job, c->metadata, key);
         return;
     }
     json_t *users = object_users(c->metadata, key), *user;

@@ -53,18 +53,49 @@ struct meta_reader *meta_frozen_open(const char *path)
 /* Indexes are the hidden files, which have no document for search. A format without index documents may hide
  * the content that clients address by its digest, such as the layers of images; that content stays out,
  * and so do the entries of build caches. */
+#define IS_INDEX(type)                                                                                       \
+    "a.blob_id = blob.id AND a.doc IS NULL AND NOT (is_its_files(" type ") "                                 \
+    "AND (a.path LIKE '%/' || hex(blob.sha256) OR a.path LIKE '%/' || hex(blob.sha512)))"
 #define OF_BUILD_CACHE IS_BUILD_CACHE("r")
-#define OF_INDEXES                                                                                           \
-    "WHERE EXISTS (SELECT 1 FROM artifact a JOIN repository r ON r.id = a.repo_id "                          \
-    "WHERE a.blob_id = blob.id AND a.doc IS NULL AND NOT " OF_BUILD_CACHE " AND NOT (is_its_files(r.type) "  \
-    "AND (a.path LIKE '%/' || hex(blob.sha256) OR a.path LIKE '%/' || hex(blob.sha512)))) "
+#define OF_INDEX                                                                                             \
+    "EXISTS (SELECT 1 FROM artifact a JOIN repository r ON r.id = a.repo_id "                                \
+    "WHERE NOT " OF_BUILD_CACHE " AND " IS_INDEX("r.type") ")"
+#define OF_DELETED_REPOSITORY_INDEX                                                                          \
+    "EXISTS (SELECT 1 FROM artifact a CROSS JOIN deleted_repository k USING (repo_id) "                      \
+    "CROSS JOIN deletion d ON d.id = k.deletion_id WHERE " IS_INDEX("d.type") ")"
+#define OF_INDEX_KEPT_FOR_UNDO                                                                               \
+    "EXISTS (SELECT 1 FROM deleted_artifact a CROSS JOIN deletion_file f ON f.deletion_id = a.deletion_id "  \
+    "AND f.file_id = a.id WHERE a.blob_id = blob.id AND f.role = ?)"
+
+#define STORES_OF_DELETED_REPOSITORIES                                                                       \
+    "SELECT store FROM store_usage CROSS JOIN deleted_repository USING (repo_id)"
+#define IS_IN_REPOSITORY(table)                                                                              \
+    "EXISTS (SELECT 1 FROM " table " a CROSS JOIN repository r ON r.id = a.repo_id WHERE a.blob_id = "       \
+    "blob.id)"
+#define HAS_REPOSITORY "(" IS_IN_REPOSITORY("artifact") " OR " IS_IN_REPOSITORY("deleted_artifact") ")"
+/* An object is *left behind* if its repository and its storage location have both been deleted. The operator
+ * may have removed the bucket too, so nothing but an undo depends on it. */
+#define IS_LEFT_BEHIND                                                                                       \
+    "(store IN (SELECT name FROM storage_alias WHERE repo = '' AND deleted_ms NOT NULL "                     \
+    "INTERSECT " STORES_OF_DELETED_REPOSITORIES ") AND NOT " HAS_REPOSITORY ")"
+
+static struct sql *objects_query(struct meta_reader *r, bool only_indexes)
+{
+    if (!reader_has(r, DELETION_SCHEMA))
+        return sql_read(r, only_indexes ? OBJECTS "WHERE " OF_INDEX " ORDER BY key" : OBJECTS "ORDER BY key");
+    if (!only_indexes)
+        return sql_read(r, OBJECTS "WHERE NOT " IS_LEFT_BEHIND " ORDER BY key");
+    return sql_query(r,
+                     OBJECTS "WHERE (" OF_INDEX " OR " OF_DELETED_REPOSITORY_INDEX
+                             " OR " OF_INDEX_KEPT_FOR_UNDO ") AND NOT " IS_LEFT_BEHIND " ORDER BY key",
+                     (int64_t)DELETION_INDEX);
+}
 
 enum err meta_objects(struct meta_reader *frozen, bool only_indexes,
                       enum err (*each)(const struct object_row *row, void *arg, struct why *why), void *arg,
                       struct why *why)
 {
-    struct sql *q =
-        sql_read(frozen, only_indexes ? OBJECTS OF_INDEXES "ORDER BY key" : OBJECTS "ORDER BY key");
+    struct sql *q = objects_query(frozen, only_indexes);
     enum err e = OK;
 
     while (!e && sql_row(q)) {
@@ -103,7 +134,14 @@ const char *object_user(struct meta_reader *r, struct arena *a, const char *key)
 {
     const char *user = path_of_key(sql_read(r, PATH_OF_KEY("artifact", "")), a, key);
 
-    if (!user && reader_has(r, DELETION_SCHEMA))
+    return user ? user : object_deleted_user(r, a, key);
+}
+
+const char *object_deleted_user(struct meta_reader *r, struct arena *a, const char *key)
+{
+    const char *user = NULL;
+
+    if (reader_has(r, DELETION_SCHEMA))
         user = path_of_key(sql_read(r, PATH_IN_DELETED_REPOSITORY), a, key);
     if (user || !reader_has(r, "deleted_artifact"))
         return user;
@@ -142,6 +180,16 @@ bool storage_is_named(struct meta_reader *r, const char *name)
     return is_named;
 }
 
+bool storage_serves_undo(struct meta_reader *r, const char *name)
+{
+    return reader_has(r, DELETION_SCHEMA) &&
+           sql_exists(
+               r,
+               "SELECT 1 FROM deleted_repository WHERE storage = ?1 UNION ALL " STORES_OF_DELETED_REPOSITORIES
+               " WHERE store = ?1",
+               name);
+}
+
 bool object_is_only_cached(struct meta_reader *r, const char *key)
 {
     struct sql *q = sql_read(r, "SELECT min(" IS_CACHE ") FROM blob b JOIN artifact a ON a.blob_id = b.id "
@@ -157,22 +205,29 @@ bool object_is_only_cached(struct meta_reader *r, const char *key)
     return !path_of_key(sql_read(r, PATH_OF_KEY("deleted_artifact", "")), NULL, key);
 }
 
+/* Both give a row for each file with the object ?1, except for the copies in caches. */
+#define SPARE_IN_DELETED_REPOSITORY "k.repo_id NOT NULL AND " KEEPS_BY_DEFAULT("k")
+#define SPARENESS_OF_FILES                                                                                   \
+    "SELECT " SPARE_IN_DELETED_REPOSITORY                                                                    \
+    " AS is_spare FROM blob b CROSS JOIN artifact a ON a.blob_id = b.id "                                    \
+    "LEFT JOIN repository r ON r.id = a.repo_id LEFT JOIN deleted_repository k ON k.repo_id = a.repo_id "    \
+    "WHERE b.key = ?1 AND " IS_CACHE " IS NOT true"
+#define SPARE_IN_DELETION "d.deletion_id NOT NULL AND " KEEPS_BY_DEFAULT("r") " AND " KEEPS_BY_DEFAULT("k")
+#define SPARENESS_OF_DELETED_FILES                                                                           \
+    "SELECT " SPARE_IN_DELETION " FROM blob b CROSS JOIN deleted_artifact d ON d.blob_id = b.id "            \
+    "LEFT JOIN repository r ON r.id = d.repo_id LEFT JOIN deleted_repository k ON k.repo_id = d.repo_id "    \
+    "WHERE b.key = ?1"
+
 bool object_is_spare(struct meta_reader *r, const char *key)
 {
     if (!reader_has(r, DELETION_SCHEMA))
         return false;
-    return sql_number(
-               r,
-               "SELECT min(is_spare) FROM (SELECT " KEEPS_BY_DEFAULT(
-                   "k") " AND k.repo_id IS NOT NULL AS is_spare "
-                        "FROM blob b CROSS JOIN artifact a ON a.blob_id = b.id "
-                        "LEFT JOIN deleted_repository k ON k.repo_id = a.repo_id WHERE b.key = ?1 UNION ALL "
-                        "SELECT " KEEPS_BY_DEFAULT("r") " AND " KEEPS_BY_DEFAULT(
-                            "k") " AND d.deletion_id IS NOT NULL "
-                                 "FROM blob b CROSS JOIN deleted_artifact d ON d.blob_id = b.id "
-                                 "LEFT JOIN repository r ON r.id = d.repo_id "
-                                 "LEFT JOIN deleted_repository k ON k.repo_id = d.repo_id WHERE b.key = ?1)",
-               key) != 0;
+    if (sql_exists(r, "SELECT 1 FROM blob WHERE key = ? AND " IS_LEFT_BEHIND, key))
+        return true;
+    return sql_number(r,
+                      "SELECT min(is_spare) FROM (" SPARENESS_OF_FILES
+                      " UNION ALL " SPARENESS_OF_DELETED_FILES ")",
+                      key) != 0;
 }
 
 bool deletions_held(struct meta_reader *r)
@@ -293,15 +348,17 @@ static void download_notes_restart(struct txn *t)
 
 enum err meta_unused(struct meta_reader *r, struct why *why)
 {
-    struct sql *q = sql_read(r, "SELECT 1 FROM repository WHERE name <> 'files' UNION ALL "
-                                "SELECT 1 FROM artifact LIMIT 1");
-    bool used = sql_row(q);
-
-    sql_end(q);
-    return used ? fail(why, ERR_CONFLICT,
-                       "this cluster is in use: a backup can only be restored into a new cluster with no "
-                       "artifacts or repositories")
-                : OK;
+    if (sql_exists(r, "SELECT 1 FROM repository r WHERE name <> 'files' "
+                      "OR EXISTS (SELECT 1 FROM artifact WHERE repo_id = r.id)"))
+        return fail(why, ERR_CONFLICT,
+                    "this cluster is in use: a backup can only be restored into a new cluster with no "
+                    "artifacts or repositories");
+    if (reader_has(r, DELETION_SCHEMA) &&
+        sql_exists(r, "SELECT 1 FROM deleted_repository k WHERE NOT " KEEPS_BY_DEFAULT("k")))
+        return fail(why, ERR_CONFLICT,
+                    "this cluster is in use: it keeps a deleted repository that has keep_deleted. Find it "
+                    "with `pantera deletion list` and purge it, or restore into a new cluster");
+    return OK;
 }
 
 enum err meta_restore(const char *path, const struct restore_order *order, struct why *why)

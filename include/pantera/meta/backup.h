@@ -19,20 +19,25 @@ struct object_row {
 struct meta_reader *meta_frozen_open(const char *path);
 /* Calls `each` for the objects that the metadata names, in the order of their keys. Ends with the first
  * error that `each` returns. `only_indexes`: only the documents that the server maintains beside the files
- * of clients; every change of a package replaces some of them. */
+ * of clients; every change of a package replaces some of them. Leaves out the objects that a deleted
+ * repository has in a deleted storage location. */
 enum err meta_objects(struct meta_reader *frozen, bool only_indexes,
                       enum err (*each)(const struct object_row *row, void *arg, struct why *why), void *arg,
                       struct why *why);
 /* "REPOSITORY/PATH" of a file with that object, for messages; with " (deleted)" if only `keep_deleted` holds
  * it. NULL: there is no such file. */
 const char *object_user(struct meta_reader *r, struct arena *a, const char *key);
-/* The same for all files with that object, as a new array. */
+/* The same, but only for a deleted file. */
+const char *object_deleted_user(struct meta_reader *r, struct arena *a, const char *key);
+/* As object_user, for all files with that object, as a new array. */
 json_t *object_users(struct meta_reader *r, const char *key);
 bool storage_is_named(struct meta_reader *r, const char *name); /* by a repository */
+/* Would a deleted repository use this global storage location after an undo? */
+bool storage_serves_undo(struct meta_reader *r, const char *name);
 /* Do only proxies and build caches have files with that object? It can be fetched or built again. */
 bool object_is_only_cached(struct meta_reader *r, const char *key);
-/* Is the object only there because of the default period of `keep_deleted`? Then nobody has asked to keep it,
- * and its loss is no failure. */
+/* Apart from caches, is the object only there because of the default period of `keep_deleted`, or for a
+ * deleted repository in a deleted storage location? Then its loss is no failure. */
 bool object_is_spare(struct meta_reader *r, const char *key);
 
 /* The size of the WAL's file, which grows while a copy of the replica is open. Does not block. */
@@ -75,7 +80,8 @@ struct restore_order {
 };
 /* May be repeated. NOT_IMPLEMENTED: the backup's schema is too new or too old. */
 enum err meta_restore(const char *path, const struct restore_order *order, struct why *why);
-/* CONFLICT: the cluster is in use, because it has artifacts, or other repositories than at its start. */
+/* CONFLICT: the cluster is in use, because it has artifacts, or other repositories than at its start.
+ * A deleted repository counts only with an explicit `keep_deleted`. */
 enum err meta_unused(struct meta_reader *r, struct why *why);
 
 /* Prepares the replica in `dir`, which nobody has open, for a log that begins anew. Blocks. */

@@ -10,7 +10,8 @@
  *   3. With --keep-storages, the destination is the source, and inherited_review rejects a mix of moved
  *      and original storages. Without it, the destination is the new cluster's storage `default`.
  *
- * A storage that nothing uses only needs a destination, which is found by its name or address. */
+ * A storage that nothing uses only needs a destination, which is found by its name or address. If only
+ * deleted repositories need it, it moves with the artifacts, so that an undo leaves the original alone. */
 #include "src/jobs/backup/storage_map.h"
 
 #include <string.h>
@@ -196,7 +197,7 @@ static enum err storage_find(const struct storage_map *m, struct mapped_storage 
         if (!s->destination)
             s->destination = defined_by_address(m, s->inherited.config);
         if (!s->destination)
-            s->destination = &s->inherited;
+            s->destination = s->serves_undo && !m->keeps_storages ? m->own_default : &s->inherited;
         return OK;
     }
     if (m->keeps_storages || m->backup->is_base)
@@ -222,7 +223,7 @@ static enum err inherited_review(struct storage_map *m, struct why *why)
             moved = s;
     for (struct mapped_storage *s = m->storages; s < m->storages + m->count; s++) {
         m->is_in_place |= s->is_used && !moved && stays_in_place(s);
-        if (!s->is_used || !s->destination->is_inherited)
+        if (!(s->is_used || s->serves_undo) || !s->destination->is_inherited)
             continue;
         if (moved && s->object_store >= 0)
             return fail(why, ERR_CONFLICT,
@@ -265,6 +266,7 @@ static void inherited_load(const struct storage_map *m, const char *name, struct
         if (strcmp(m->object_stores->names[i], name) == 0)
             ret->object_store = (int)i;
     ret->is_used = ret->object_store >= 0 || storage_is_named(m->metadata, row.name);
+    ret->serves_undo = storage_serves_undo(m->metadata, name);
 }
 
 enum err storage_map_make(struct storage_map *m, struct why *why)

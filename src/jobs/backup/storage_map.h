@@ -19,6 +19,7 @@ struct storage_place {
 struct mapped_storage {
     struct storage_place inherited;
     bool is_used;                      /* It has objects, or a repository would store some in it. */
+    bool serves_undo;                  /* A deleted repository would use it after an undo. */
     int object_store;                  /* as in object_record.store; -1: it has no objects */
     struct storage_place *source;      /* has the first cluster's objects */
     struct storage_place *destination; /* The restored cluster will use this place. */

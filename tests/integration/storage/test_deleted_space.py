@@ -3,15 +3,17 @@
 import glob
 import json
 import os
+import shutil
 import time
 from contextlib import ExitStack, closing, suppress
 
 import pytest
 
-from backups import back_up, folder_storage
+from backups import back_up, folder_storage, put_storage
 from command_line import FAILED
 from deletions import Deletions
 from disks import leave
+from drivers import FORMATS
 from failing_bucket import FailingBucket
 from fake_clock import Clock, stopped_replica
 from format_bench import Bench
@@ -19,6 +21,7 @@ from image_site import QUICK_GARBAGE
 from pantera import PASSWORD, Client, figure_of, wait_until
 
 MIB = 1 << 20
+NPM = next(kind for kind in FORMATS if kind.name == "npm")
 
 
 def deleted(bench, repo, content, **keys):
@@ -199,20 +202,79 @@ def test_a_lost_deleted_file_fails_checks_only_if_someone_asked_to_keep_it(make_
         assert "files/file (deleted)" in bench.cli.err and "gone/other (deleted)" in bench.cli.err
 
 
+def test_many_lost_files_and_their_copies_in_caches_only_cause_warnings(make_bench, tmp_path):
+    bench = make_bench()
+    bench.repository("file", "cache", build_cache=True, quota="1MB")
+    for number in range(25):
+        for repo in "cache", "files":
+            bench.admin.put(f"/{repo}/old/{number}", b"%d" % number)
+    bench.cli("file", "delete", "files", "old", "--recursive")
+    for path in glob.glob(f"{bench.node.data}/blobs/**/blobs/??/*", recursive=True):
+        os.unlink(path)
+    folder_storage(bench.admin, tmp_path)
+    bench.cli("backup", "create", "backups")
+    assert "(deleted) is lost" in bench.cli.err and "cache/" not in bench.cli.err
+    assert "more deleted files are lost" in bench.cli.err and "more warnings" not in bench.cli.err
+
+
 def test_deletions_can_be_undone_after_a_restore(make_bench, tmp_path):
     bench = make_bench()
     deletion = deleted(bench, "files", b"file")
     bench.admin.put_repo("gone")
     bench.admin.put("/gone/other", b"repository")
-    bench.admin.must("DELETE", "/repositories/gone")
+    for name in "empty", "retired":
+        put_storage(bench.admin, name, {"type": "fs", "path": str(tmp_path / name)})
+        keys = {"type": "file", "storage": name, "keep_deleted": "30d"}
+        bench.admin.must("PUT", f"/repositories/{name}", {"repo": keys})
+    bench.admin.put("/retired/file", b"retired")
+    for name in "gone", "empty", "retired":
+        bench.admin.must("DELETE", f"/repositories/{name}")
+    bench.admin.must("DELETE", "/storages/retired")
+    shutil.rmtree(tmp_path / "retired")
     folder_storage(bench.admin, tmp_path)
     back_up(bench.admin, [bench.node])
+    bench.cli("check", "--quick")
 
     restored = make_bench()
     folder_storage(restored.admin, tmp_path)
-    restored.cli("backup", "restore", "backups", "--key-file", f"{bench.node.data}/cluster.key")
+    restore = "backup", "restore", "backups", "--key-file", f"{bench.node.data}/cluster.key"
+    for name, keys in ("trial", {}), ("promised", {"keep_deleted": "7d"}):
+        restored.repository("file", name, **keys)
+        restored.admin.put(f"/{name}/file", b"trial")
+        restored.admin.must("DELETE", f"/repositories/{name}")
+    restored.cli(*restore, code=FAILED)
+    assert "it keeps a deleted repository" in restored.cli.err
+    restored.cli("deletion", "purge", str(Deletions(restored.admin, "promised").of_repository()))
+    restored.cli(*restore)
+    assert "original cluster's address" not in restored.cli.err
     restored.sign_in()
-    for each in deletion, Deletions(restored.admin, "gone").of_repository():
+    for each in deletion, *(Deletions(restored.admin, name).of_repository() for name in ("gone", "empty")):
         restored.cli("deletion", "undo", str(each))
     assert restored.admin.get("/files/file").body == b"file"
     assert restored.admin.get("/gone/other").body == b"repository"
+    restored.admin.put("/empty/new", b"new")
+    assert b"new" in objects(restored)
+    restored.cli("check", "--quick")
+
+
+def test_a_backup_of_the_metadata_has_the_indexes_that_an_undo_needs(make_bench, tmp_path):
+    bench = make_bench()
+    for repo in "libs", "gone":
+        bench.repository("npm", repo)
+        for version in "1.0.0", "2.0.0":
+            assert NPM.publish(bench.admin, repo, repo, version).status < 300
+    bench.cli("package", "delete", "libs", "libs", "2.0.0")
+    bench.admin.must("DELETE", "/repositories/gone")
+    folder_storage(bench.admin, tmp_path)
+    back_up(bench.admin, [bench.node], metadata_only=True)
+    indexes = [path for content, path in objects(bench).items() if b'"2.0.0"' in content]
+    assert len(indexes) >= 2
+    for path in indexes:
+        os.unlink(path)
+
+    bench.cli("check", "--quick", "--repair", "--backups", "backups")
+    assert "is lost" not in bench.cli.err
+    for each in Deletions(bench.admin, "libs").only(), Deletions(bench.admin, "gone").of_repository():
+        bench.cli("deletion", "undo", str(each))
+    for repo in "libs", "gone":
+        assert NPM.versions(bench.admin, repo, repo) == {"1.0.0", "2.0.0"}
