@@ -2,6 +2,8 @@
 /* Commands that delete many files of one repository: a folder, a whole package, or a proxy's cache. */
 #include "src/cli/bulk_delete.h"
 
+#include <string.h>
+
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 
@@ -77,6 +79,7 @@ int package_delete_whole(struct cli *cli, const char *repository, const char *pa
     if (!cli_confirm_deletions(
             cli, arena_printf(a, "This deletes all versions of %s from '%s'.", package, repository)))
         return CLI_FAILED;
+    const char *name = json_get_text(page, "name");
     /* The package's page lists only the newest versions. */
     while (code == CLI_OK && json_array_size(versions) > 0) {
         code = versions_delete(cli, path, versions, deleted);
@@ -84,6 +87,8 @@ int package_delete_whole(struct cli *cli, const char *repository, const char *pa
         versions = json_object_get(page, "versions");
         if (code == CLI_OK && get.status != 404)
             code = cli_report(cli, &get, page);
+        if (strcmp(json_get_text(page, "name"), name) != 0) /* It is gone, and a namesake has its page now. */
+            break;
     }
     if (code != CLI_OK && json_array_size(deleted) > 0)
         cli_say("deleted %zu of the versions. Fix the problem, then run the command again",
