@@ -11,7 +11,9 @@
 #include "pantera/packages/removal.h"
 #include "pantera/packages/suite.h"
 #include "pantera/registry/if_match.h"
+#include "pantera/registry/indexed_tree.h"
 #include "pantera/registry/reach.h"
+#include "pantera/registry/task.h"
 #include "src/packages/publish/publication.h"
 
 void upload_describe(struct upload *u, const char *effect, const char *version, const char *tag)
@@ -175,6 +177,7 @@ struct folder { /* the request's memory */
     registry_done_cb *done;
     const char *document;  /* that names the folder's files; or NULL */
     int64_t document_size; /* before the deletion */
+    bool had_packages;     /* documents below the folder were deleted */
 };
 
 static int64_t document_size(struct http_request *req, const struct repo *repo, const char *path)
@@ -200,17 +203,44 @@ static bool has_bare_label(struct http_request *req, const struct repo *repo, co
     return import_label_next_bare(worker_of(req)->reader, &req->arena, repo->id, path, tree, "") != NULL;
 }
 
+static void on_indexes_current(enum err e, const struct why *why, void *arg)
+{
+    struct request_task *task = arg;
+
+    if (task->req) {
+        const struct folder *f = task->req->context;
+        f->done(task->req, e, why);
+    }
+    task_free(task);
+}
+
+/* The roots join the queue behind the deleted packages, so the indexes are current once they are signed. */
+static void on_files(struct http_request *req, enum err e, const struct why *why)
+{
+    const struct folder *f = req->context;
+    const struct repo *repo = repo_ref_get(worker_of(req)->registry, &f->repo);
+
+    if (e == OK && f->had_packages && repo && suite_kind_of(repo))
+        suite_sign_again(worker_of(req), repo, on_indexes_current,
+                         task_new(sizeof(struct request_task), req, repo));
+    else
+        f->done(req, e, why);
+}
+
 static void on_documents(struct http_request *req, enum err e, const struct why *why)
 {
     struct folder *f = req->context;
     const struct repo *repo = repo_ref_get(worker_of(req)->registry, &f->repo);
 
+    f->had_packages = e == OK;
     if ((e && e != ERR_NOT_FOUND) || !repo)
         f->done(req, e ? e : ERR_NOT_FOUND, why);
     else if (f->existed && !folder_exists(req, repo, f->path) && !has_bare_label(req, repo, f->path, true))
-        f->done(req, OK, why);
+        on_files(req, OK, why);
+    else if (suite_kind_of(repo))
+        registry_delete_indexed_files(req, repo, f->path, on_files);
     else
-        registry_delete_tree(req, repo, f->path, f->done);
+        registry_delete_tree(req, repo, f->path, on_files);
 }
 
 /* Packages below the folder have documents too. They go first, so that no index names a missing file. */
@@ -218,10 +248,15 @@ static void documents_delete(struct http_request *req, const struct repo *repo, 
 {
     const char *folder = package_model(repo->type)->folder;
 
-    if (folder)
-        registry_delete_tree(req, repo, arena_printf(&req->arena, "%s/%s", folder, path), on_documents);
+    if (!folder) {
+        on_documents(req, ERR_NOT_FOUND, &(struct why){ "" });
+        return;
+    }
+    const char *documents = arena_printf(&req->arena, "%s/%s", folder, path);
+    if (suite_kind_of(repo))
+        registry_delete_documents(req, repo, documents, ".packages/", ".json", on_documents);
     else
-        on_documents(req, OK, &(struct why){ "" });
+        registry_delete_tree(req, repo, documents, on_documents);
 }
 
 /* The document that names the folder's files has changed. */

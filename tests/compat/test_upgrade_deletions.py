@@ -6,6 +6,7 @@ from fake_clock import Clock, skip_days
 from image_site import ImageSite, image_of
 from oci import sha
 from pantera import wait_until
+from rpms import packages, small_rpm
 from upgrades import TODAY, replace, run_release, wait_state
 
 
@@ -51,3 +52,19 @@ def test_the_upgrade_purges_nothing(make_node, tmp_path):
     cli("repo", "edit", "files", "--set", "keep_deleted=2h")
     assert "1 deleted file" in cli.err
     wait_until("the new period applies", lambda: not kept(admin, "files"))
+
+
+def test_indexes_that_were_deleted_with_their_folder_are_rebuilt(make_node):
+    node = make_node(start=False)
+    run_release(node, "0.7.0")
+    admin = node.start().admin()
+    admin.must("PUT", "/repositories/rpms", {"repo": {"type": "rpm", "storage": "default", "depth": 1}})
+    for folder in "el8", "el9":
+        admin.put(f"/rpms/{folder}/app.rpm", small_rpm("app", "1"))
+    admin.must("DELETE", "/repositories/rpms/packages", {"path": "el9"})
+
+    replace(node, TODAY)
+    admin = node.admin(timeout=10)
+    admin.put("/rpms/el8/lib.rpm", small_rpm("lib", "1"))
+    wait_until("the rebuild", lambda: packages(admin, "rpms", "el8/") == [("app", "1"), ("lib", "1")])
+    assert packages(admin, "rpms", "el9/") == []

@@ -323,6 +323,19 @@ static void make(struct work *work)
     b->err = suite_make(&b->make, &b->why);
 }
 
+/* Releases before 0.8.0 delete indexes along with their folder. A state that names them counts as lost. */
+static void state_rebuild(struct build *b)
+{
+    const struct repo *repo = build_repo(b);
+    unsigned char digest[32];
+
+    if (!repo)
+        return;
+    check(hex_decode(state_digest(&b->make), 2 * sizeof digest, digest));
+    b->busy++;
+    registry_rebuild(b->worker, repo, SUITE_STATE, digest, on_rebuilt, b);
+}
+
 static void on_make(struct work *work)
 {
     struct build *b = container_of(work, struct build, work);
@@ -330,7 +343,9 @@ static void on_make(struct work *work)
 
     b->next_file = 0;
     b->err = OK;
-    if (e && e != ERR_AGAIN)
+    if (b->make.lacks_index && b->mends < MENDS_MOST)
+        state_rebuild(b);
+    else if (e && e != ERR_AGAIN)
         build_end(b, e, &b->why);
     else if (e)
         load_more(b);

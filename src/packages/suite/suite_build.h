@@ -57,6 +57,7 @@ struct suite_make {
     unsigned output_count, output_room;
     const char **deleted; /* files of old sets */
     unsigned deleted_count;
+    bool lacks_index; /* the step has failed because state.json names a file that does not exist */
     /* private */
     struct arena arena;
     struct shard_files shard_files;

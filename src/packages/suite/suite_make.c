@@ -299,8 +299,10 @@ static enum err list_read(struct suite_make *m, const char *suite, const char *n
     }
     if (!suite_read(m, path, &list))
         return ERR_AGAIN;
-    if (!list->data)
+    if (!list->data) {
+        m->lacks_index = true;
         return fail(why, ERR_INTERNAL, "index file '%s' is missing from repository '%s'", path, m->repo);
+    }
     return shards_read(ret, &m->arena, list->data, list->length, why);
 }
 

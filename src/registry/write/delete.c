@@ -5,6 +5,7 @@
 
 #include "pantera/http/record.h"
 #include "pantera/registry/if_match.h"
+#include "pantera/registry/indexed_tree.h"
 #include "pantera/registry/parts.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/task.h"
@@ -103,9 +104,34 @@ void registry_purge(struct http_request *req, const struct repo *repo, const cha
     remove_begin(d, repo, path, tree);
 }
 
+/* Takes `options`, which are further arguments of the operation. */
+static void tree_remove(struct http_request *req, const struct repo *repo, const char *path, json_t *options,
+                        registry_done_cb *done)
+{
+    if (!reach_admits_deletion(req, repo, path, true, done)) {
+        json_decref(options);
+        return;
+    }
+    struct remove *d = remove_new(req, repo, path, "artifact.delete_tree", done);
+    json_object_update_new(d->args, options);
+    remove_begin(d, repo, path, true);
+}
+
 void registry_delete_tree(struct http_request *req, const struct repo *repo, const char *path,
                           registry_done_cb *done)
 {
-    if (reach_admits_deletion(req, repo, path, true, done))
-        remove_begin(remove_new(req, repo, path, "artifact.delete_tree", done), repo, path, true);
+    tree_remove(req, repo, path, json_object(), done);
+}
+
+void registry_delete_documents(struct http_request *req, const struct repo *repo, const char *path,
+                               const char *prefix, const char *suffix, registry_done_cb *done)
+{
+    tree_remove(req, repo, path, json_pack("{s:s, s:s}", "queue_prefix", prefix, "queue_suffix", suffix),
+                done);
+}
+
+void registry_delete_indexed_files(struct http_request *req, const struct repo *repo, const char *path,
+                                   registry_done_cb *done)
+{
+    tree_remove(req, repo, path, json_pack("{s:b}", "keeps_indexes", 1), done);
 }

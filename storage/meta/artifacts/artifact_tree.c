@@ -3,6 +3,7 @@
  * a path. */
 #include <string.h>
 
+#include "pantera/base/text.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/retention.h"
@@ -23,15 +24,11 @@ struct victim {
 
 #define VICTIM "path, blob_id, size, iif(doc IS NULL, NULL, name)" /* a hidden document has no name */
 
-/* Finds the file `path`, or the first file below the folder `path`: '0' is the byte after '/'. */
-static bool file_find(struct txn *t, int64_t repo_id, const char *path, struct victim *ret)
-{
-    struct arena *a = txn_arena(t);
-    struct sql *q = sql_txn(t, "SELECT " VICTIM " FROM artifact WHERE repo_id = ?1 AND path = ?2 "
-                               "UNION ALL SELECT " VICTIM " FROM artifact WHERE repo_id = ?1 "
-                               "AND path > ?2 || '/' AND path < ?2 || '0' LIMIT 1");
+#define IS_NO_INDEX "(doc IS NOT NULL OR version <> '')" /* an index is hidden, and belongs to no version */
 
-    sql_bind(q, "is", repo_id, path);
+/* Ends `q`. */
+static bool victim_read(struct sql *q, struct arena *a, struct victim *ret)
+{
     bool found = sql_row(q);
     if (found)
         *ret = (struct victim){
@@ -41,11 +38,38 @@ static bool file_find(struct txn *t, int64_t repo_id, const char *path, struct v
     return found;
 }
 
+/* Finds the file `path`, or the first file below the folder `path`: '0' is the byte after '/'. */
+static bool file_find(struct txn *t, int64_t repo_id, const char *path, struct victim *ret)
+{
+    struct sql *q = sql_txn(t, "SELECT " VICTIM " FROM artifact WHERE repo_id = ?1 AND path = ?2 "
+                               "UNION ALL SELECT " VICTIM " FROM artifact WHERE repo_id = ?1 "
+                               "AND path > ?2 || '/' AND path < ?2 || '0' LIMIT 1");
+
+    sql_bind(q, "is", repo_id, path);
+    return victim_read(q, txn_arena(t), ret);
+}
+
+/* As file_find, but skips indexes. They stay, so the search continues behind the previous `file`. */
+static bool indexed_file_find(struct txn *t, int64_t repo_id, const char *path, struct victim *file)
+{
+    struct sql *q =
+        sql_query(t,
+                  "SELECT " VICTIM " FROM artifact WHERE repo_id = ?1 AND path = ?2 AND " IS_NO_INDEX
+                  " UNION ALL SELECT " VICTIM " FROM artifact WHERE repo_id = ?1 "
+                  "AND path > max(?2 || '/', ?3) AND path < ?2 || '0' AND " IS_NO_INDEX " LIMIT 1",
+                  repo_id, path, file->path ? file->path : "");
+
+    return victim_read(q, txn_arena(t), file);
+}
+
 /* The folder of an image takes along the server's own files about it: lists of referrers, and marks. */
-static bool victim_find(struct txn *t, int64_t repo_id, const char *path, struct victim *ret)
+static bool victim_find(struct txn *t, int64_t repo_id, const char *path, bool keeps_indexes,
+                        struct victim *ret)
 {
     struct arena *a = txn_arena(t);
 
+    if (keeps_indexes)
+        return indexed_file_find(t, repo_id, path, ret);
     if (file_find(t, repo_id, path, ret))
         return true;
     if (!repository_hosts_images(t, repo_id))
@@ -63,16 +87,29 @@ static bool bare_labels_delete(struct txn *t, int64_t repo_id, const char *path)
     return false;
 }
 
+/* If `path` is the document of a package, the repository's indexes must drop that package. */
+static void document_queue(struct txn *t, int64_t repo_id, const json_t *args, const char *path)
+{
+    const char *prefix = arg_text(args, "queue_prefix"), *suffix = arg_text(args, "queue_suffix");
+
+    if (!prefix || !suffix || strncmp(path, prefix, strlen(prefix)) != 0)
+        return;
+    const char *package = text_without_suffix(txn_arena(t), path + strlen(prefix), suffix);
+    if (package)
+        check(index_queue_add(t, repo_id, package, NULL) == OK);
+}
+
 enum err op_artifact_delete_tree(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *path = arg_text(args, "path"), *type;
     int64_t repo_id = arg_int(args, "repo_id", 0), deleted = 0, bytes = 0;
-    struct victim file;
+    bool keeps_indexes = json_is_true(json_object_get(args, "keeps_indexes"));
+    struct victim file = { 0 };
     bool more;
 
     if (!path || !*path)
         return fail(why, ERR_BAD_REQUEST, "artifact.delete_tree: bad arguments");
-    if (!victim_find(t, repo_id, path, &file)) {
+    if (!victim_find(t, repo_id, path, keeps_indexes, &file)) {
         if (!import_label_delete_bare(t, repo_id, path, true))
             return fail(why, ERR_NOT_FOUND, "'%.200s' not found", path);
         *ret_result = json_pack("{s:i, s:b}", "deleted", 0, "more", bare_labels_delete(t, repo_id, path));
@@ -93,9 +130,10 @@ enum err op_artifact_delete_tree(struct txn *t, const json_t *args, json_t **ret
             properties_drop(t, repo_id, file.path);
             import_label_file_gone(t, repo_id, file.path);
         }
+        document_queue(t, repo_id, args, file.path);
         deleted++;
         bytes += file.size;
-        more = victim_find(t, repo_id, path, &file);
+        more = victim_find(t, repo_id, path, keeps_indexes, &file);
     } while (more && !txn_spent(t));
     if (!more)
         more = bare_labels_delete(t, repo_id, path);

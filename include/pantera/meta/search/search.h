@@ -11,7 +11,8 @@
  * Threads: the reader's. Strings are the arena's.
  * Ops:     search.reindex {by?} → {generation}: every node builds its index anew.
  *          artifact.delete_tree {repo_id, path} → {deleted, more}: deletes `path` and
- *            everything below it. Repeat it while there is more. NOT_FOUND: there was nothing. */
+ *            everything below it. Repeat it while there is more. NOT_FOUND: there was nothing.
+ *            registry/indexed_tree.h describes the options keeps_indexes, queue_prefix and queue_suffix. */
 #ifndef PANTERA_META_SEARCH_H
 #define PANTERA_META_SEARCH_H
 
