@@ -356,7 +356,7 @@ static const char *package_of(struct restore *r, const struct deleted_row *row, 
 {
     char *package = arena_strdup(&r->task.arena, row->path);
 
-    for (char *slash = strrchr(package, '/'); slash; slash = strrchr(package, '/')) {
+    for (char *slash = package + strlen(package); slash; slash = strrchr(package, '/')) {
         *slash = 0;
         if (deleted_before(r->task.worker->reader, &r->task.arena, r->task.repo.id,
                            r->model->path(&r->task.arena, package), row->id, ret) == OK)

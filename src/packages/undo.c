@@ -93,19 +93,19 @@ static const char *file_take(struct undo *u, const struct deletion_file *file, s
     return NULL;
 }
 
-/* Finds the index that listed the version, and returns an obstacle or NULL. The package's name is one of the
- * folders above its files. */
-static const char *index_find(struct undo *u, const struct deletion_file *first, struct unit *unit)
+/* Finds the index that listed the file, and returns an obstacle or NULL. The package's name is the file's
+ * path, or one of the folders above it. */
+static const char *index_find(struct undo *u, const struct deletion_file *file, struct unit *unit)
 {
     const struct package_model *model = package_model(u->type);
     struct arena *a = &u->req->arena;
-    char *package = arena_strdup(a, first->path);
+    char *package = arena_strdup(a, file->path);
     struct deletion_file index;
 
-    for (char *slash = strrchr(package, '/'); slash && model_has_document(model);
+    for (char *slash = package + strlen(package); slash && model_has_document(model);
          slash = strrchr(package, '/')) {
         *slash = '\0';
-        if (deletion_index_before(u->reader, a, u->deletion_id, model->path(a, package), first->id, &index) !=
+        if (deletion_index_before(u->reader, a, u->deletion_id, model->path(a, package), file->id, &index) !=
             OK)
             continue;
         unit->package = package;
@@ -135,8 +135,9 @@ static struct unit unit_read(struct undo *u, const char *name)
             report->title = deletion_file_title(a, u->type, &files[i]);
         report->bytes += files[i].size;
     }
-    if (!report->obstacle && unit.count > 0)
-        report->obstacle = index_find(u, files, &unit);
+    /* The first files of a version can be deleted without a change of its index. */
+    for (unsigned i = 0; i < count && unit.count > 0 && !unit.package && !report->obstacle; i++)
+        report->obstacle = index_find(u, &files[i], &unit);
     if (report->files > 0)
         u->result.count++;
     else /* Nobody wants to read about layers. */

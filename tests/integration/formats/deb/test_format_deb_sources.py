@@ -9,6 +9,7 @@ import subprocess
 import pytest
 
 from deb_kit import Apt, proxy_of, put_repo, put_suite, small_deb, stanzas
+from deletions import Deletions
 from upstream import Upstream
 from vendors import apt_suite
 from deb_kit import publish, source_package
@@ -172,3 +173,16 @@ def test_a_group_takes_all_compressions_from_one_member(make_node, tmp_path):
         assert "/all/demo/1.0-1/demo_1.0-1.dsc" in apt.run("source", "--print-uris", "demo")
     finally:
         up.close()
+
+
+def test_an_undo_lists_sources_and_contents_again(make_node, tmp_path):
+    admin = make_node().admin(timeout=10)
+    put_repo(admin)
+    publish(admin, source_package(tmp_path, "1.0-1"))
+    publish(admin, {"Contents-amd64": b"usr/bin/demo misc/demo\n"})
+    before, deletions = release_files(admin), Deletions(admin, "debs")
+    for route, body in ("packages/demo?version=1.0-1", None), ("packages", {"path": "dists"}):
+        admin.must("DELETE", f"/repositories/debs/{route}", body)
+        assert release_files(admin) != before
+        deletions.undo(deletions.kept()[0])
+        assert release_files(admin) == before

@@ -10,6 +10,8 @@ from xml.etree import ElementTree
 
 import pytest
 
+from command_line import admin_cli
+from deletions import Deletions
 from pantera import PASSWORD, USER, import_file
 from rpms import packages, repodata, small_rpm
 from upstream import Upstream
@@ -345,3 +347,33 @@ def test_imported_packages_are_listed(make_node):
         import_file(client, "rpm", f"rpms/{path}", data, 1600000000000)
     found = repodata(client, "rpms")
     assert found["group"] == COMPS and b'<time file="1600000000"' in found["primary"]
+
+
+def test_deletions_in_one_folder_can_be_undone(make_node):
+    node = make_node()
+    admin, cli = node.admin(timeout=10), admin_cli(node)
+    put_repo(admin, depth=1)
+    for folder in "el8", "el9":
+        put(admin, f"/rpms/{folder}/app.rpm", small_rpm("app", "1"))
+    put(admin, "/rpms/el9/comps.xml", COMPS)
+    before, deletions = repodata(admin, "rpms", "el9/"), Deletions(admin, "rpms")
+    assert "group" in before
+
+    def expect_restored(*command):
+        assert repodata(admin, "rpms", "el9/") != before
+        cli(*command)
+        assert repodata(admin, "rpms", "el9/") == before
+
+    cli("file", "delete", "rpms", "el9", "--recursive")
+    assert packages(admin, "rpms", "el9/") == []
+    put(admin, "/rpms/el8/lib.rpm", small_rpm("lib", "1"))
+    assert packages(admin, "rpms", "el8/") == [("app", "1"), ("lib", "1")]
+    expect_restored("deletion", "undo", str(deletions.only()))
+
+    cli("package", "delete", "rpms", "el9/app", "*")
+    expect_restored("deletion", "undo", str(deletions.only()))
+
+    cli("file", "delete", "rpms", "el9/comps.xml")
+    expect_restored("deletion", "undo", str(deletions.only()))
+    cli("file", "delete", "rpms", "el9/comps.xml")
+    expect_restored("repo", "restore", "rpms", "el9/comps.xml")
