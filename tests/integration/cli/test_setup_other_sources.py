@@ -46,6 +46,46 @@ def test_sources_that_remain_in_the_users_configuration_are_named(cli, tmp_path)
     assert "warning" not in cli.err
 
 
+def proxy_create(cli, kind):
+    cli("repo", "create", kind, f"{kind}-proxy", "--remote", "http://127.0.0.1:1", "--no-test")
+
+
+def test_only_the_hosted_urls_of_a_pubspec_are_converted(cli):
+    text = (
+        "publish_to: https://old.example\ndependencies:\n"
+        "  short:\n    hosted: URL # ours\n"
+        "  long:\n    hosted:\n      name: long\n      url: 'URL'\n"
+        "  reversed:\n    hosted:\n      url: URL\n      name: reversed\n"
+        "  flow: {hosted: {name: flow, url: URL}, version: any}\n"
+        "  fork:\n    git:\n      url: https://old.example/fork.git\n"
+    )
+    proxy_create(cli, "pub")
+    (cli.folder / "pubspec.yaml").write_text(text.replace("URL", OLD))
+    cli("setup", "dart", "pub")
+    assert "pubspec.yaml points to old.example." in cli.err
+    cli("convert", "pub")
+    assert (cli.folder / "pubspec.yaml").read_text() == text.replace("URL", f"{cli.url}/pub")
+
+
+def test_a_collection_with_its_own_source_is_named(cli):
+    proxy_create(cli, "galaxy")
+    for more, bypasses in (f"    source: {OLD}\n", True), ("", False):
+        (cli.folder / "requirements.yml").write_text(f"collections:\n  - name: public.base\n{more}")
+        cli("setup", "ansible", "galaxy")
+        assert ("requirements.yml points to old.example." in cli.err) == bypasses
+
+
+def test_a_projects_r_profile_is_named_until_it_has_the_lines_of_setup(cli, tmp_path):
+    profile = cli.folder / ".Rprofile"
+    proxy_create(cli, "cran")
+    profile.write_text('source("renv/activate.R")\n')
+    cli("setup", "r", "cran")
+    assert "replaces ~/.Rprofile" in cli.err
+    profile.write_text((tmp_path / ".Rprofile").read_text() + profile.read_text())
+    cli("setup", "r", "cran")
+    assert "warning" not in cli.err
+
+
 @pytest.mark.long
 def test_a_neighbour_on_the_same_host_is_another_registry(cli):
     here, lock = cli.url, cli.folder / "yarn.lock"

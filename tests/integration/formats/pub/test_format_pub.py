@@ -116,12 +116,14 @@ def test_dart_prints_the_advisories_of_the_upstream(bench, workstation):
 def test_a_converted_lock_file_keeps_its_versions(bench, workstation):
     place, up = bench.repositories("pub"), bench.up
     offer_list(up, "base", [offer(up, "base", "1.0.0")])
+    offer_list(up, "own", [offer(up, "own", "1.0.0")])
     w = workstation(up.url, bench.admin)
-    dart_project(w, "app", dependencies={"base": "any"})
+    dart_project(w, "app", dependencies={"base": "any", "own": {"hosted": up.url, "version": "any"}})
     w.run("dart pub get")
     offer_list(up, "base", [offer(up, "base", "1.0.0"), offer(up, "base", "2.0.0")])
     w.env |= {"PANTERA_USER_PASS": PASSWORD, "PANTERA_URL": f"http://127.0.0.1:{bench.node.api_port}"}
     assert "pubspec.lock" in w.run(f"pantera setup dart {place.group}")
     w.run(f"pantera convert {place.group}")
     w.run(f". ~/.config/dart/pantera-{place.group}.sh && dart pub get --enforce-lockfile")
-    assert locked_versions(w) == {"base": "1.0.0"} and place.group in w.path("pubspec.lock").read_text()
+    assert locked_versions(w) == {"base": "1.0.0", "own": "1.0.0"}
+    assert place.group in w.path("pubspec.lock").read_text()
