@@ -209,6 +209,16 @@ static json_t *waiting_json(const struct waiting_target *waiting)
                      waiting->newest);
 }
 
+/* Formats such as apk and rpm have one index for all packages of a folder. A name does not tell the folder,
+ * so the lack of the default index says nothing about the package. */
+static bool has_shared_index(struct http_request *req, const char *repository)
+{
+    const struct repo *repo = registry_repo(worker_of(req)->registry, repository);
+
+    return repo && strcmp(format_index(&req->arena, repo->format, repository, "one"),
+                          format_index(&req->arena, repo->format, repository, "another")) == 0;
+}
+
 /* See http_instead_cb. */
 static void explained(struct http_request *req, int status, const void *body, size_t size, void *arg)
 {
@@ -231,7 +241,9 @@ static void explained(struct http_request *req, int status, const void *body, si
     json_t *steps = steps_json(req, asked, status, readable(&req->arena, text));
     if (may_read)
         policy_steps_add(req, asked, steps);
-    const char *summary = readable(&req->arena, explain_summary(req, status, text, &asked->policy));
+    bool lacks_index = may_read && status == 404 && has_shared_index(req, asked->repository);
+    const char *summary =
+        readable(&req->arena, explain_summary(req, status, text, lacks_index, &asked->policy));
     if (asked->missing_right)
         summary = arena_printf(&req->arena, "The request returns 404, and %s.", asked->missing_right);
     req->explanation = NULL;

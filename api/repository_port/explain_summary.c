@@ -76,7 +76,7 @@ static const char *error_summary(struct http_request *req, int status, const cha
     return arena_printf(a, "The request is rejected (%s); ask an administrator.", error);
 }
 
-const char *explain_summary(struct http_request *req, int status, const char *error,
+const char *explain_summary(struct http_request *req, int status, const char *error, bool lacks_index,
                             const struct policy_outcome *policy)
 {
     bool is_blocked = policy->refusals && !policy->is_stored;
@@ -89,6 +89,11 @@ const char *explain_summary(struct http_request *req, int status, const char *er
             waiting->name, waiting->served, waiting->newest);
     if (policy->asked.versions && (status < 400 || is_blocked))
         return version_summary(req, policy);
+    if (lacks_index)
+        return arena_printf(&req->arena,
+                            "The default index is missing (%s); if your client uses another folder, run "
+                            "`pantera explain` with the package's download URL.",
+                            error);
     if (status >= 400)
         return error_summary(req, status, error);
     if (is_blocked)

@@ -237,6 +237,11 @@ def test_the_setup_adds_only_urls_that_have_an_index(place):
         assert is_added == (repo != place.proxy)
 
 
+def test_explain_does_not_blame_the_name_for_a_mirrors_folders(place):
+    summary = place.admin.must("GET", f"/explain?repository={place.proxy}&package=zlib")["summary"]
+    assert "download URL" in summary and "check the name" not in summary
+
+
 def test_every_node_signs_alike_also_during_an_outage(vendor, tmp_path):
     """On three nodes with a bucket."""
     apk = KINDS["apk"]
