@@ -6,6 +6,7 @@ import hashlib
 
 import pytest
 
+from apk_kit import Signer
 from backup_site import BackupSite
 from drivers import FORMATS
 from pantera import PASSWORD, Client, Node, wait_until
@@ -114,9 +115,17 @@ def test_the_operator_can_decline(incident, make_node):
 
 def test_a_dry_run_lists_later_changes_of_a_repositorys_policy(make_node, tmp_path):
     site = BackupSite(make_node(), tmp_path / "backups")
+
+    def put_proxy(key_name, **keys):
+        remote = {"url": "https://upstream.invalid", "public_key": Signer(tmp_path / key_name).public}
+        repo = {"type": "apk-proxy", "storage": "default", "remotes": [remote], **keys}
+        site.admin.must("PUT", "/repositories/alpine?probe=false", {"repo": repo})
+
     site.put_repository("images", "docker")
+    put_proxy("leaked")
     start_shipping(site)
     time = moment()
+    put_proxy("new", offline=True)
     keys = {"trusted_keys": Key(tmp_path / "key").public, "third_party": True,
             "pulls": {"refuse_from": "high"}}
     site.put_repository("images", "docker", **keys)
@@ -124,6 +133,7 @@ def test_a_dry_run_lists_later_changes_of_a_repositorys_policy(make_node, tmp_pa
     cli = site.cli()
     told = cli("backup", "restore", "backups", "--time", time, "--dry-run") + cli.err
     assert all(f"the key '{key}' of 'images' was changed" in told for key in keys), told
+    assert "public_key of an upstream of 'alpine' was changed" in told and "'offline' of 'alpine'" in told
 
 
 @pytest.mark.long
