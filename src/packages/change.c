@@ -219,10 +219,14 @@ static void on_files(struct http_request *req, enum err e, const struct why *why
 {
     const struct folder *f = req->context;
     const struct repo *repo = repo_ref_get(worker_of(req)->registry, &f->repo);
+    struct why reason;
 
     if (e == OK && f->had_packages && repo && suite_kind_of(repo))
         suite_sign_again(worker_of(req), repo, on_indexes_current,
                          task_new(sizeof(struct request_task), req, repo));
+    else if (e == ERR_NOT_FOUND && repo && suite_kind_of(repo) && folder_exists(req, repo, f->path))
+        f->done(req, fail(&reason, e, "'%.150s' has only indexes, which cannot be deleted", f->path),
+                &reason);
     else
         f->done(req, e, why);
 }

@@ -366,6 +366,8 @@ def test_deletions_in_one_folder_can_be_undone(make_node):
 
     cli("file", "delete", "rpms", "el9", "--recursive")
     assert packages(admin, "rpms", "el9/") == []
+    again = admin.api("DELETE", "/repositories/rpms/packages", {"path": "el9"})
+    assert again.status == 404 and b"has only indexes" in again.body
     put(admin, "/rpms/el8/lib.rpm", small_rpm("lib", "1"))
     assert packages(admin, "rpms", "el8/") == [("app", "1"), ("lib", "1")]
     expect_restored("deletion", "undo", str(deletions.only()))
