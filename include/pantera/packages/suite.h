@@ -16,6 +16,7 @@
 #define PANTERA_SUITE_H
 
 #include "pantera/packages/package.h"
+#include "pantera/registry/denied.h"
 #include "pantera/sign.h"
 
 /* Collects the entries of one release. */
@@ -149,9 +150,9 @@ struct suite_entry {
     const char *text;        /* for our index, with everything that separates it from the next entry */
     size_t size;
 };
-/* Tells which names a member's packages must not provide. */
+/* Tells which names are protected from a member's packages. */
 struct suite_names {
-    bool (*is_protected)(const struct suite_names *names, const char *name);
+    enum name_protection (*protection)(const struct suite_names *names, const char *name);
 };
 struct suite_joint {                /* static const */
     struct document_kind document;  /* { SUITE_JOINT(name) } */
@@ -179,7 +180,7 @@ struct suite_joint {                /* static const */
      * NULL: every entry does. */
     bool (*belongs)(const char *index, const char *text);
     /* For clients that install a package in place of a name that it provides. Returns the entry's text
-     * without the protected ones among those names, or NULL if it has none. Optional. */
+     * without the names that it must not claim, or NULL if it has none. Optional. */
     const char *(*strip_provides)(struct arena *a, const char *text, size_t size,
                                   const struct suite_names *names);
 

@@ -7,11 +7,17 @@
 
 #include "pantera/registry/document.h"
 
-/* True if `source` must not offer another package as a substitute for `name`, because that name is hosted or
- * denied. A proxy's allowlist does not count: it lists packages, and not the virtual names that they provide.
- * The arguments are those of name_rules_allow. Pure. */
-bool name_rules_protect(const char *rules, const struct document_source *source, const char *name,
-                        bool hosted);
+/* Why a member must not serve a name, from the weakest reason to the strongest. */
+enum name_protection {
+    NAME_IS_OPEN,
+    NAME_IS_HOSTED, /* now or earlier, and not in allow_upstream. It may be a rebuild of a public package. */
+    NAME_IS_DENIED, /* by the deny_upstream of the group or the proxy */
+};
+
+/* For a name that another package of `source` provides or replaces. A proxy's allowlist does not count: it
+ * lists packages, and not their virtual names. The arguments are those of name_rules_allow. Pure. */
+enum name_protection name_rules_protection(const char *rules, const struct document_source *source,
+                                           const char *name, bool hosted);
 
 /* For a list of names without versions, which index_admit (admit.h) cannot describe.
  * True if a catalog may list `package` from `source`. Otherwise it treats the entry as absent, so that

@@ -125,7 +125,7 @@ static bool provides_add(struct arena *a, const char *line, const struct suite_n
          word += length + strspn(word + length, " ")) {
         const char *name = word + (*word == '!');
         length = strcspn(word, " \n");
-        if (names->is_protected(names, arena_strndup(a, name, strcspn(name, "@<>=~ \n")))) {
+        if (names->protection(names, arena_strndup(a, name, strcspn(name, "@<>=~ \n"))) != NAME_IS_OPEN) {
             is_changed = true;
         } else if (length) {
             strbuf_puts(ret, is_empty ? "p:" : " ");

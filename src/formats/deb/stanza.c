@@ -214,7 +214,7 @@ bool deb_stanza_next(struct arena *a, const char *index, const char **at, struct
 
 /* --- provided names --- */
 
-/* Returns the field Provides without its protected names, or "" if none is left. NULL: it has none. */
+/* Returns the field Provides without its denied names, or "" if none is left. NULL: it has none. */
 static const char *provides_strip(struct arena *a, char *value, const struct suite_names *names)
 {
     struct strbuf field = strbuf_in(a);
@@ -224,7 +224,7 @@ static const char *provides_strip(struct arena *a, char *value, const struct sui
         item += strspn(item, BLANKS);
         if (!*item)
             continue;
-        if (names->is_protected(names, arena_strndup(a, item, strcspn(item, BLANKS "(:"))))
+        if (names->protection(names, arena_strndup(a, item, strcspn(item, BLANKS "(:"))) == NAME_IS_DENIED)
             is_changed = true;
         else
             strbuf_printf(&field, "%s%s",
@@ -235,7 +235,9 @@ static const char *provides_strip(struct arena *a, char *value, const struct sui
     return is_changed ? field.text : NULL;
 }
 
-/* Replaces stays. It never makes apt choose a package, and apt compares it with the installed package's. */
+/* A name that is only hosted stays: libssl3t64 must provide libssl3 even if another suite has our rebuild,
+ * and apt takes an installed package's Provides from the index too.
+ * Replaces stays. It never makes apt choose a package, and apt compares it with the installed package's. */
 const char *deb_strip_provides(struct arena *a, const char *text, size_t size,
                                const struct suite_names *names)
 {

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Removes protected names from the lists `provides` and `obsoletes` of an entry in primary.xml. dnf would
- * otherwise install an upstream's package when it is asked for one of those names.
+/* Changes an entry of primary.xml, so that dnf does not install an upstream's package in place of ours.
  *
- * entry.c has checked that the entry is well-formed. This runs for every entry of every merge, so it only
- * looks for the limits of tags, and parses no more than it must. */
+ *   obsoletes   A hosted or denied name becomes a conflict.
+ *   provides    A denied name is removed. One that is only hosted stays, because a machine with curl-minimal
+ *               could not be upgraded if our rebuild of curl took that name from it.
+ *
+ * entry.c has checked that the entry is well-formed. xml_read gives no positions, and is too slow for every
+ * entry of every merge, so this file only looks for the limits of tags. */
 #include <string.h>
 
 #include "pantera/base/strbuf.h"
@@ -91,13 +94,13 @@ static const char *dependency_name(struct arena *a, const char *element, const c
 }
 
 /* "lib(x86-64)" stands for the package lib. "perl(Time::Local)" and "libz.so.1()(64bit)" name no package. */
-static bool is_protected(struct arena *a, const struct suite_names *names, const char *name)
+static enum name_protection protection_of(struct arena *a, const struct suite_names *names, const char *name)
 {
     size_t length = strcspn(name, "(");
 
     if (!length || (name[length] && !text_has_suffix(name, "-64)") && !text_has_suffix(name, "-32)")))
-        return false;
-    return names->is_protected(names, arena_strndup(a, name, length));
+        return NAME_IS_OPEN;
+    return names->protection(names, arena_strndup(a, name, length));
 }
 
 struct stripper {
@@ -108,8 +111,10 @@ struct stripper {
     struct strbuf obsoleted; /* the elements that were removed from `obsoletes` */
 };
 
-/* Reads the list that begins at `at`, and returns its end. `removed` may be NULL. */
-static const char *list_strip(struct stripper *s, const char *at, struct strbuf *removed)
+/* Removes the names with at least this protection from the list that begins at `at`, and returns the list's
+ * end. `removed` may be NULL. */
+static const char *list_strip(struct stripper *s, const char *at, enum name_protection least,
+                              struct strbuf *removed)
 {
     const char *end = element_skip(at, s->end);
     int depth = 0;
@@ -117,7 +122,7 @@ static const char *list_strip(struct stripper *s, const char *at, struct strbuf 
     at = markup_skip(at, end, &depth);
     for (const char *next; (at = markup_find(at, end)) < end && at[1] != '/'; at = next) {
         next = element_skip(at, end);
-        if (!is_protected(s->arena, s->names, dependency_name(s->arena, at, next)))
+        if (protection_of(s->arena, s->names, dependency_name(s->arena, at, next)) < least)
             continue;
         strbuf_add(&s->entry, s->kept, (size_t)(at - s->kept));
         s->kept = next;
@@ -161,9 +166,9 @@ const char *rpm_strip_provides(struct arena *a, const char *text, size_t size,
         return NULL;
     for (const char *at = text; (at = markup_find(at, end)) < end;) {
         if (begins_with(at, "<rpm:provides"))
-            at = list_strip(&s, at, NULL);
+            at = list_strip(&s, at, NAME_IS_DENIED, NULL);
         else if (begins_with(at, "<rpm:obsoletes"))
-            at = list_strip(&s, at, &s.obsoleted);
+            at = list_strip(&s, at, NAME_IS_HOSTED, &s.obsoleted);
         else
             at = markup_skip(at, end, &depth);
     }

@@ -132,19 +132,19 @@ struct member_names {
     const struct document_source *source;
 };
 
-static bool is_protected(const struct suite_names *names, const char *name)
+static enum name_protection protection(const struct suite_names *names, const char *name)
 {
     const struct member_names *m = (const struct member_names *)names;
 
-    return name_rules_protect(m->join->rules, m->source, name,
-                              json_object_get(m->join->hosted, name) != NULL);
+    return name_rules_protection(m->join->rules, m->source, name,
+                                 json_object_get(m->join->hosted, name) != NULL);
 }
 
 /* The text of an entry without the protected names that it provides. NULL: it stays as it is. */
 static const char *entry_stripped(const struct join *j, const struct document_source *s, const char *text,
                                   size_t size, struct arena *a)
 {
-    const struct member_names m = { { is_protected }, j, s };
+    const struct member_names m = { { protection }, j, s };
 
     return j->kind->strip_provides && j->rules ? j->kind->strip_provides(a, text, size, &m.names) : NULL;
 }

@@ -63,7 +63,7 @@ const char *registry_name_rules(struct registry *r, struct arena *a, const struc
     return text;
 }
 
-static bool group_allows(const char *rules, const char *package, bool hosted)
+static enum name_protection group_protection(const char *rules, const char *package, bool hosted)
 {
     size_t length = strlen(package), n;
     char pattern[LIMIT_PATH + 1];
@@ -80,10 +80,10 @@ static bool group_allows(const char *rules, const char *package, bool hosted)
         memcpy(pattern, rules + 1, n - 1); /* rules.c limits patterns to LIMIT_PATH bytes */
         pattern[n - 1] = 0;
         if (*rules == 'd' && group_pattern_denies(pattern, package))
-            return false;
+            return NAME_IS_DENIED;
         allowed = allowed || (*rules == 'a' && !fnmatch(pattern, package, 0));
     }
-    return allowed || !hosted;
+    return hosted && !allowed ? NAME_IS_HOSTED : NAME_IS_OPEN;
 }
 
 static bool proxy_denies(const char *rules, const struct document_source *source, const char *package,
@@ -116,13 +116,18 @@ static bool proxy_denies(const char *rules, const struct document_source *source
 bool name_rules_allow(const char *rules, const struct document_source *source, const char *package,
                       bool hosted)
 {
-    return source->is_own ||
-           (!proxy_denies(rules, source, package, true) && group_allows(rules, package, hosted));
+    if (source->is_own)
+        return true;
+    return !proxy_denies(rules, source, package, true) &&
+           group_protection(rules, package, hosted) == NAME_IS_OPEN;
 }
 
-bool name_rules_protect(const char *rules, const struct document_source *source, const char *name,
-                        bool hosted)
+enum name_protection name_rules_protection(const char *rules, const struct document_source *source,
+                                           const char *name, bool hosted)
 {
-    return !source->is_own &&
-           (proxy_denies(rules, source, name, false) || !group_allows(rules, name, hosted));
+    if (source->is_own)
+        return NAME_IS_OPEN;
+    if (proxy_denies(rules, source, name, false))
+        return NAME_IS_DENIED;
+    return group_protection(rules, name, hosted);
 }

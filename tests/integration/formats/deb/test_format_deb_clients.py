@@ -133,14 +133,16 @@ def test_dput_uploads_source_and_binary(shop, tmp_path):
     assert (apt.dir / "demo_1.0.dsc").read_bytes() == (tmp_path / "demo_1.0.dsc").read_bytes()
 
 
-def test_apt_takes_no_upstream_package_in_place_of_a_hosted_one(shop, tmp_path):
-    """The hosted version is too old for `app`, so apt looks for a package that provides the name."""
+def test_apt_takes_a_substitute_for_a_hosted_name_unless_it_is_denied(shop, tmp_path):
+    """As libssl3t64 provides libssl3, which we have rebuilt for an older suite."""
     suite, ours, app = shop.word(), shop.word(), shop.word()
     text = f"Provides: {ours} (= 9)\nReplaces: {ours}\n" + stanza(shop.up, "", "other", "1", "pool/other.deb")
     apt_suite(shop.up, f"dists/{suite}/", {INDEX: text})
-    for data in (small_deb(ours, "1"), small_deb(app, "1", more=f"Depends: {ours} (>= 2)\n")):
-        shop.client.put(f"/hosted/dists/{suite}/main/", data)
-    apt = Apt(tmp_path, shop.node, "group", suite, key="group")
-    assert fetched(apt, ours) == [small_deb(ours, "1")]
+    shop.client.put(f"/hosted/dists/{suite}-old/main/", small_deb(ours, "1"))
+    shop.client.put(f"/hosted/dists/{suite}/main/", small_deb(app, "1", more=f"Depends: {ours} (>= 2)\n"))
+    apt = Apt(tmp_path / "hosted", shop.node, "group", suite, key="group")
+    assert small_deb("other", "1") in fetched(apt, app)
+
+    shop.client.must("PATCH", "/repositories/group", {"repo": {"deny_upstream": [ours]}})
     with pytest.raises(AssertionError, match="unmet dependencies"):
-        fetched(apt, app)
+        fetched(Apt(tmp_path / "denied", shop.node, "group", suite, key="group"), app)

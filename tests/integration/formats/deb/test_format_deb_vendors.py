@@ -208,9 +208,9 @@ def test_the_first_upload_changes_no_field_and_loses_no_package(shop, roots):
     assert apt_sees(shop.client, f"/group/dists/{suite}/") == [("tool", "1"), (ours, "1")]
 
 
-def test_an_upstream_cannot_provide_a_protected_name(shop):
+def test_an_upstream_can_provide_a_hosted_name_but_not_a_denied_one(shop):
     suite, ours = shop.word(), shop.word()
-    provides = {"some": f"{ours} (= 9), mta (= 1),\n acme-a:any, {ours}-dev", "only": ours, "none": "a,b"}
+    provides = {"some": f"acme-b (= 9), mta (= 1),\n acme-a:any, {ours}", "only": "acme-a", "none": "a,b"}
     text = "".join(
         f"provides: {names}\nDepends: {ours}\n" + stanza(shop.up, "", name, "1", f"pool/{name}.deb")
         for name, names in provides.items()
@@ -223,7 +223,7 @@ def test_an_upstream_cannot_provide_a_protected_name(shop):
     found = {s["Package"]: (s.get("Provides", s.get("provides")), s.get("Depends")) for s in stanzas(index)}
     assert found == {
         ours: ("acme-a", None),
-        "some": (f"mta (= 1), {ours}-dev", ours),
+        "some": (f"mta (= 1), {ours}", ours),
         "only": (None, ours),
         "none": ("a,b", ours),
     }

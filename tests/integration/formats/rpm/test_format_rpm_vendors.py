@@ -143,7 +143,7 @@ def test_groups_of_all_members_are_in_one_list(shop, types):
 
 
 @pytest.mark.parametrize("conflicts", [[], ["rival"]])
-def test_an_upstream_cannot_provide_or_obsolete_a_protected_name(shop, conflicts):
+def test_an_upstream_cannot_obsolete_a_hosted_name_or_provide_a_denied_one(shop, conflicts):
     root, ours = f"{shop.word()}/", shop.word()
     protected = (
         f'<rpm:entry name="{ours}" flags="EQ" ver="9"/>\n<rpm:entry name="{ours}(x86-64)"/>'
@@ -160,8 +160,9 @@ def test_an_upstream_cannot_provide_or_obsolete_a_protected_name(shop, conflicts
 
     hosted, other = ElementTree.fromstring(dnf_reads(shop.client, f"/group/{root}")["primary"])
     found = {names.tag.split("}")[1]: [e.get("name") for e in names] for names in other.find("{*}format")}
-    removed = [ours, f"{ours}(x86-64)", ours, "acme-a"]
-    assert found["provides"] == found["obsoletes"] == kept
+    hosted_names = [ours, f"{ours}(x86-64)", ours]
+    removed = [*hosted_names, "acme-a"]
+    assert (found["provides"], found["obsoletes"]) == (hosted_names + kept, kept)
     assert (found["requires"], found["conflicts"]) == (removed + kept, conflicts + removed)
     assert hosted.find("{*}name").text == ours
 
