@@ -20,7 +20,8 @@ struct plan {
     struct request_task task; /* The JSON below belongs to the request, and is gone once task.req is NULL. */
     struct work work;
     struct meta_draft *draft;
-    struct why why; /* why there is no draft */
+    enum err err; /* The draft could not be opened, or is no longer usable. */
+    struct why why;
     bool is_preview;
     json_t *steps, *answers;
     json_t *order; /* the positions of the accepted steps */
@@ -33,26 +34,29 @@ static json_int_t answer_status(const json_t *answer)
     return json_integer_value(json_object_get(answer, "status"));
 }
 
-/* The requests of a step succeed or fail together. Returns the last answer. */
+/* Stops at the first request that fails. Returns the last answer. */
 static json_t *step_try(struct plan *plan, const json_t *requests)
 {
     json_t *answer = NULL, *request;
     size_t i;
 
-    meta_draft_begin(plan->draft);
     json_array_foreach (requests, i, request) {
         json_decref(answer);
         answer = trial_run(plan->task.req, plan->draft, plan->is_preview, request);
         if (answer_status(answer) != 200)
             break;
     }
-    meta_draft_end(plan->draft, answer_status(answer) == 200);
     return answer;
 }
 
+/* The requests of a step succeed or fail together. */
 static void step_take(struct plan *plan)
 {
+    plan->err = meta_draft_begin(plan->draft, &plan->why);
+    if (plan->err != OK)
+        return;
     json_t *answer = step_try(plan, json_array_get(plan->steps, plan->position));
+    meta_draft_end(plan->draft, answer_status(answer) == 200);
 
     if (answer_status(answer) == 200)
         json_array_append_new(plan->order, json_integer((json_int_t)plan->position));
@@ -86,26 +90,28 @@ static void draft_prepare(struct work *work)
 {
     struct plan *plan = container_of(work, struct plan, work);
 
+    if (plan->draft)
+        return;
+    plan->draft = meta_draft_open(cluster_data_dir(plan->task.worker->cluster), plan->is_preview, &plan->why);
     if (!plan->draft)
-        plan->draft =
-            meta_draft_open(cluster_data_dir(plan->task.worker->cluster), plan->is_preview, &plan->why);
+        plan->err = ERR_IO;
 }
 
 static void plan_continue(struct work *work)
 {
     struct plan *plan = container_of(work, struct plan, work);
 
-    if (plan->task.req && plan->draft && step_find(plan)) {
+    if (plan->task.req && plan->err == OK && step_find(plan)) {
         step_take(plan);
         work_submit(work, &plan->task.worker->loop, draft_prepare, plan_continue);
         return;
     }
-    if (plan->task.req && plan->draft)
+    if (plan->task.req && plan->err == OK)
         reply_json(plan->task.req, 200,
                    json_pack("{s:b, s:O, s:O}", "preview", plan->is_preview, "answers", plan->answers,
                              "order", plan->order));
     else if (plan->task.req)
-        reply_fail(plan->task.req, ERR_IO, &plan->why);
+        reply_fail(plan->task.req, plan->err, &plan->why);
     meta_draft_close(plan->draft);
     atomic_fetch_sub(&open_drafts, 1);
     task_free(&plan->task);

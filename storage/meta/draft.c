@@ -7,7 +7,6 @@
 #include <stdlib.h>
 
 #include "pantera/base/clock.h"
-#include "pantera/meta/fleet/agent.h"
 #include "storage/meta/internal.h"
 #include "storage/meta/ops.h"
 
@@ -16,15 +15,25 @@
     "'local_state', 'artifact', 'deleted_artifact', 'blob', 'garbage', 'upload_chunk', 'workload', "         \
     "'workload_image'"
 
-#define COPY(table) "INSERT INTO temp." table " SELECT * FROM main." table
+struct copy {
+    const char *table, *statement;
+};
+
+#define COPY_SOME(table, filter)                                                                             \
+    {                                                                                                        \
+        table, "INSERT INTO temp." table " SELECT * FROM main." table " " filter                             \
+    }
+#define COPY(table) COPY_SOME(table, "")
 
 /* The rows that decide whether a change is accepted. The other tables begin empty. */
-static const char *const copies[] = {
+static const struct copy copies[] = {
+    COPY("agent"), /* for the warnings about images in use */
     COPY("auth_provider"),
-    COPY("block") " WHERE substr(created_by, 1, 5) IS NOT 'feed:'",
+    COPY_SOME("block", "WHERE substr(created_by, 1, 5) IS NOT 'feed:'"),
     COPY("cooldown_exemption"),
     COPY("counter"),
     COPY("deletion_usage"),
+    COPY_SOME("kept_campaign_label", "WHERE source = 'block'"),
     COPY("object_mark"),
     COPY("read_only"),
     COPY("repository"),
@@ -43,6 +52,7 @@ static const char *const copies[] = {
 
 struct meta_draft {
     struct meta_reader *reader;
+    int schema; /* that the temporary tables have */
     bool is_preview;
     struct seal_key preview_key;
 };
@@ -73,18 +83,17 @@ struct meta_draft *meta_draft_open(const char *dir, bool is_preview, struct why 
     if (!reader)
         return NULL;
     sql_snapshot_begin(reader);
+    int schema = meta_reader_schema(reader);
     tables_hide(reader);
     for (size_t i = 0; i < sizeof copies / sizeof *copies; i++)
-        connection_exec(reader->connection.db, copies[i]);
-    if (agents_ready(reader)) /* for the warnings about images in use */
-        connection_exec(reader->connection.db, COPY("agent"));
-    if (reader_has(reader, "kept_campaign_label"))
-        connection_exec(reader->connection.db, COPY("kept_campaign_label") " WHERE source = 'block'");
+        if (reader_has(reader, copies[i].table)) /* During an upgrade, the schema can be older. */
+            connection_exec(reader->connection.db, copies[i].statement);
     sql_snapshot_end(reader);
 
     struct meta_draft *draft = calloc(1, sizeof *draft);
     check(draft != NULL);
     draft->reader = reader;
+    draft->schema = schema;
     draft->is_preview = is_preview;
     seal_key_new(&draft->preview_key);
     return draft;
@@ -107,9 +116,13 @@ bool meta_draft_is_preview(const struct meta_draft *draft)
     return draft->is_preview;
 }
 
-void meta_draft_begin(struct meta_draft *draft)
+enum err meta_draft_begin(struct meta_draft *draft, struct why *why)
 {
     connection_exec(draft->reader->connection.db, "BEGIN");
+    if (meta_reader_schema(draft->reader) == draft->schema)
+        return OK;
+    meta_draft_end(draft, false);
+    return schema_too_old(why);
 }
 
 void meta_draft_end(struct meta_draft *draft, bool keeps_changes)

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The rows of all tables of routes, and the node on which tests call them."""
+import contextlib
+
 import pytest
 
 from mailbox_server import Mailbox
@@ -24,11 +26,11 @@ ROUTES = [*all_routes(), *SIGNING]
 FORMATS = {route.table for route in ROUTES if route.is_format} | {"deb"}
 
 
-@pytest.fixture(scope="module")
-def server(tmp_path_factory):
+@contextlib.contextmanager
+def route_server(folder, start=Node.start):
     with Mailbox() as mailbox:
         node = Node(
-            str(tmp_path_factory.mktemp("routes")),
+            str(folder),
             config={
                 "http_server": {"trusted_proxies": ["127.0.0.1/32"]},
                 "mail": mailbox.config,
@@ -37,9 +39,16 @@ def server(tmp_path_factory):
             },
         )
         try:
-            yield RouteServer(node.start(), mailbox, FORMATS)
+            start(node)
+            yield RouteServer(node, mailbox, FORMATS)
         finally:
             node.stop()
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
+    with route_server(tmp_path_factory.mktemp("routes")) as running:
+        yield running
 
 
 def tidy_up(given, rows):

@@ -20,8 +20,9 @@ void meta_draft_close(struct meta_draft *draft);                 /* NULL is allo
 struct meta_reader *meta_draft_reader(struct meta_draft *draft); /* sees the draft's changes */
 bool meta_draft_is_preview(const struct meta_draft *draft);
 
-/* Operations run between begin and end. After an error, end without keeping their changes. */
-void meta_draft_begin(struct meta_draft *draft);
+/* Operations run between begin and end. After an error, end without keeping their changes.
+ * UNAVAILABLE: an upgrade has migrated the replica, so the draft lacks tables and can only be closed. */
+enum err meta_draft_begin(struct meta_draft *draft, struct why *why);
 void meta_draft_end(struct meta_draft *draft, bool keeps_changes);
 /* Only for operations on objects of the configuration. The caller owns *ret_result, also after an error. */
 enum err meta_draft_run(struct meta_draft *draft, const char *op, const json_t *args,
