@@ -2,12 +2,14 @@
 """Today's program serves requests while its replica has the schema of the last release. A statement that
 names a newer table or column would end the process."""
 from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import closing
 
 import pytest
 
 from route_examples import API, RouteObjects, request_of
 from route_fixture import ROUTES, route_server, tidy_up
-from upgrades import PREVIOUS, TODAY, replace, run_previous, wait_state
+from upgrades import PREVIOUS, TODAY, make_leader, replace, run_previous, wait_state
+from upstream import Upstream
 
 # The first would end the hold. The examples of the others need a recorded deletion, which cannot exist yet.
 NOT_CALLED = (f"{API}/cluster/upgrade/finalize", f"{API}/deletions")
@@ -49,3 +51,19 @@ def test_a_migration_ends_the_plans_that_are_running(make_node):
     # On a busy machine, the plan may begin after the migration.
     assert plan.result().status == 200 or b"being upgraded" in plan.result().body, plan.result()
     assert admin.must("POST", "/config/plan", {"steps": [step]})["order"] == [0]
+
+
+def test_a_first_download_survives_a_failover_without_receipts(make_cluster):
+    """The long lease lets the request in, so that it sends its claim to the paused leader."""
+    config = {"cluster": {"lease_ms": 3000, "wait_ms": 20000}}
+    new, old, _ = make_cluster(config=config, prepare=run_previous).nodes
+    replace(new, TODAY)
+    admin = new.admin()
+    with closing(Upstream()) as upstream:
+        upstream.files["tool"] = b"tool"
+        admin.must("PUT", "/repositories/site", {"repo": {
+            "type": "file-proxy", "storage": "default", "remotes": [{"url": upstream.url}]}})
+        make_leader(admin, old)
+        admin.put("/files/settled", b"x")
+        old.pause()
+        assert admin.get("/site/tool").body == b"tool"

@@ -384,9 +384,9 @@ static void on_claim(struct proposal *p)
         release_claim(f);
     } else if (f->state != FLIGHT_CLAIM) {
         /* a renewal: the fetch goes on even if it was refused */
-    } else if (p->err && !f->received) {
+    } else if (p->err && p->err != ERR_OUTCOME_UNKNOWN && !f->received) {
         flight_end(f, p->err, &p->why);
-    } else if (!granted) {
+    } else if (!granted) { /* Also if the answer was lost, because asking again does no harm. */
         flight_enter(f, FLIGHT_WAIT);
     } else if (is_there(f)) { /* While we waited for the claim, another node has stored the file. */
         release_claim(f);
