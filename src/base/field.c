@@ -144,8 +144,10 @@ static enum err value_check(const struct field *row, const char *key, const json
     const char *text = json_string_value(v), *wanted = expected(row->type, v);
     int64_t number = json_integer_value(v);
 
-    if (row->check)
-        return (row->check)(key, v, why);
+    if (row->check) {
+        enum err e = (row->check)(key, v, why);
+        return e == OK && wanted ? fail_input(why, key, "'%s' must be %s", key, wanted) : e;
+    }
     if (row->type == FIELD_DURATION)
         return typed_duration_check(key, text, row->least, row->most ? row->most : DURATION_MAX_MS, &number,
                                     why);

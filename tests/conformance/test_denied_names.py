@@ -114,8 +114,9 @@ def test_a_limited_proxy_serves_only_its_names(place, kind, rivals):
     rivals.relay.every = rivals.relay.relay
     rivals.limit(rivals.public, "other*", rivals.pattern)
     assert rivals.get(rivals.public, "1.9.0").status == 200
-    emptied = place.admin.api("PATCH", f"/repositories/{rivals.public}", {"repo": {"only_upstream": []}})
-    assert emptied.status == 400, emptied
+    for names, reason in ([], b"at least one name"), ("other*", b"must be a list"), ([1], b"must be a list"):
+        wrong = place.admin.api("PATCH", f"/repositories/{rivals.public}", {"repo": {"only_upstream": names}})
+        assert wrong.status == 400 and reason in wrong.body, wrong
 
 
 @pytest.mark.upgraded

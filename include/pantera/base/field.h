@@ -46,7 +46,7 @@ struct field {
     const char *standard; /* the default, as people would type it; or NULL */
     const char *words;    /* separated by spaces */
     int64_t least, most;
-    /* Replaces the check that belongs to `type`. */
+    /* Replaces `words`, `least` and `most`. It runs before the JSON type is checked, so it gets any value. */
     enum err (*check)(const char *key, const json_t *value, struct why *why);
     size_t place; /* FIELD_PLACE, or 0 if the struct has no member for the key */
 };

@@ -98,7 +98,7 @@ static const struct field cooldown_keys[] = {
     { AGE, FIELD_DURATION, .check = cooldown_age_check },
     { "unknown", FIELD_WORD, .words = "first_seen allow block" },
     { "frozen_at", FIELD_TIME, .check = cooldown_freeze_check },
-    { "release_contact", FIELD_TEXT, .kinds = OF_ALL, .check = contact_check },
+    { "release_contact", FIELD_ANY, .kinds = OF_ALL, .check = contact_check },
     { "repo_types", FIELD_OBJECT, .kinds = OF_ALL },
     { 0 },
 };

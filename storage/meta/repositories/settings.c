@@ -24,7 +24,7 @@ static enum err digests_check(const char *key, const json_t *files, struct why *
 /* Removing the last name must not allow all names. */
 static enum err allowlist_check(const char *key, const json_t *names, struct why *why)
 {
-    if (json_array_size(names) == 0)
+    if (json_is_array(names) && json_array_size(names) == 0)
         return fail_input(why, key, "'%s' needs at least one name; to allow all names, remove the key", key);
     return OK;
 }
