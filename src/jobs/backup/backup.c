@@ -338,7 +338,7 @@ static enum err finish(struct backup *b, struct why *why)
     return e ? e : store_put_json(b->job, b->target, key_of(b, "json", key), b->manifest, why);
 }
 
-/* Pruning finds only backups with a manifest, so each failure would leave a copy of the replica for good. */
+/* Pruning leaves recent files without a manifest, so each failure would add a copy of the replica. */
 static void files_discard(struct backup *b)
 {
     struct why ignored;

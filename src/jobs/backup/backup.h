@@ -54,6 +54,12 @@ enum err backup_mark(struct job *j, struct blob_store *s, struct backup_entry *b
 /* Marks every backup of a cluster that needs one of the objects which `c` has lost. */
 enum err backups_mark_lost(const struct copying *c, struct catalog *catalog, struct why *why);
 
+/* --- leftovers.c --- */
+/* Deletes the files without a manifest in `c` that are older than the backup `limit`, and of its cluster.
+ * Those of bases go only if `limit` is a base, and the others only if it is not. */
+enum err leftovers_delete(struct job *j, struct blob_store *s, const struct catalog *c, const char *limit,
+                          struct why *why);
+
 /* --- prune.c --- */
 enum err backup_delete(struct job *j, struct blob_store *s, const char *name, struct why *why);
 /* Turns a failure of pruning into a warning, because the new backup is complete anyway. Only CANCELED stays

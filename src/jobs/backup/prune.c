@@ -109,7 +109,7 @@ static enum err choose(struct prune *p, struct catalog *c, struct why *why)
     return e;
 }
 
-static enum err delete_old(struct prune *p, struct why *why)
+static enum err delete_old(struct prune *p, const struct catalog *c, struct why *why)
 {
     struct place place = { p->store, p->cluster };
     const char *storage = json_get_text(p->job->args, "storage");
@@ -118,6 +118,7 @@ static enum err delete_old(struct prune *p, struct why *why)
 
     for (size_t i = p->old_count; i-- && !e;)
         e = backup_delete(p->job, p->store, p->old[i], why);
+    e = e ? e : leftovers_delete(p->job, p->store, c, p->old[0], why);
     if (p->archived) {
         job_warn(p->job,
                  "unused artifacts were not pruned from the backup storage, because the archived backup %s "
@@ -148,7 +149,7 @@ enum err backups_prune(struct job *j, struct blob_store *s, const char *cluster,
     e = e ? e : choose(&p, &catalog, why);
     e = e ? e : job_confirm(j, why); /* another attempt may be copying objects that no list names yet */
     if (e == OK && p.old_count)
-        e = pruning_end(j, delete_old(&p, why), why);
+        e = pruning_end(j, delete_old(&p, &catalog, why), why);
     for (size_t i = 0; i < p.kept_count; i++)
         object_list_close(&p.kept[i]);
     catalog_release(&catalog);

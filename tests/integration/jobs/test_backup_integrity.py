@@ -107,6 +107,21 @@ def test_a_damaged_file_of_a_backup_is_found(site, suffix):
     assert len(os.listdir(site.backups / "backups")) == 7  # three files each, and the objects' folder
 
 
+def test_pruning_deletes_the_files_of_interrupted_backups(site):
+    """An interrupted backup has no manifest."""
+    folder = site.backups / "backups"
+    full = site.back_up()
+    old, _, recent, kept = (site.back_up(metadata_only=True) for _ in range(4))
+    for name in old, recent:
+        (folder / f"{name}.json").unlink()
+    others = [f"{old[:20]}-base{old[20:]}", f"{old[:20]}-00000000"]
+    for name in others:
+        (folder / f"{name}.db").write_bytes(b"x")
+    last = site.back_up(metadata_only=True, keep=2)
+    assert {path.stem for path in folder.glob("*.*")} == {full, recent, kept, last, *others}
+    assert site.listed() == {full: True, kept: True, last: True}
+
+
 def test_pruning_spares_the_last_good_backup(site):
     full = site.back_up(keep=1)
     small = [site.back_up(metadata_only=True, keep=2) for _ in range(3)]

@@ -106,9 +106,12 @@ def test_the_period_decides_what_is_kept(place):
     for name in "ab":
         place.write(site, name)
     assert objects(place.path, b"old")
+    interrupted = base.with_name(f"2020{base.stem[4:]}.db")
+    interrupted.write_bytes(b"x")
     site.cli()("settings", "set", "backup", "period=1s")
     wait_until("the collector", lambda: not objects(place.path, b"old"))
     wait_until("pruning", lambda: place.write(site, moment()) and not piece.exists() and not base.exists())
+    assert not interrupted.exists()
     assert site.admin.api("PUT", "/settings/backup", {"storage": "nowhere"}).status == 400
 
 

@@ -66,6 +66,7 @@ static enum err prune_before(struct job *j, struct blob_store *s, const char *st
     for (const struct backup_entry *b = c->entries; e == OK && b < needed; b++)
         if (b->is_base && !b->foreign_format && base_is_before(b, needed))
             e = backup_delete(j, s, b->name, why);
+    e = e ? e : leftovers_delete(j, s, c, needed->name, why);
     for (size_t i = 0; e == OK && i < lines.count && lines.all[i].number < line.number; i++)
         e = line_delete(j, s, &lines.all[i], why);
     free(lines.all);
