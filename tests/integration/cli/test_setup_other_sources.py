@@ -57,7 +57,9 @@ def test_only_the_hosted_urls_of_a_pubspec_are_converted(cli):
         "  long:\n    hosted:\n      name: long\n      url: 'URL'\n"
         "  reversed:\n    hosted:\n      url: URL\n      name: reversed\n"
         "  flow: {hosted: {name: flow, url: URL}, version: any}\n"
+        "  noted:\n    hosted: # private\n      name: noted # ours\n      url: URL\n"
         "  fork:\n    git:\n      url: https://old.example/fork.git\n"
+        "reports:\n  self_hosted: https://reports.example\n"
     )
     proxy_create(cli, "pub")
     (cli.folder / "pubspec.yaml").write_text(text.replace("URL", OLD))
