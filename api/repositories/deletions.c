@@ -141,12 +141,19 @@ static bool marker_read(struct http_request *req, int64_t *ret)
 }
 
 /* `last_id` 0: this is the last page. */
-static void page_reply(struct http_request *req, json_t *items, int64_t last_id)
+static json_t *page_json(struct http_request *req, json_t *items, int64_t last_id)
 {
     const char *marker = last_id ? arena_printf(&req->arena, "%lld", (long long)last_id) : NULL;
 
-    reply_json(req, 200,
-               json_pack("{s:o, s:s?, s:b}", "items", items, "marker", marker, "hasMore", !!marker));
+    return json_pack("{s:o, s:s?, s:b}", "items", items, "marker", marker, "hasMore", !!marker);
+}
+
+static void deletions_reply(struct http_request *req, json_t *items, int64_t last_id)
+{
+    json_t *page = page_json(req, items, last_id);
+
+    json_object_set_new(page, "recording", json_boolean(meta_reader_schema(worker_of(req)->reader) >= V0_8));
+    reply_json(req, 200, page);
 }
 
 static json_t *visible_json(struct http_request *req, const struct deletion *rows, unsigned count)
@@ -209,7 +216,7 @@ void deletions_list(struct http_request *req)
     json_t *namesakes = name && !query.request_id ? json_in(a, namesakes_json(req, name)) : NULL;
 
     if (json_array_size(namesakes) > 0 && !registry_repo(worker_of(req)->registry, name)) {
-        page_reply(req, json_incref(namesakes), 0);
+        deletions_reply(req, json_incref(namesakes), 0);
         return;
     }
     const struct repo *repo = name ? artifacts_repo_named(req, name, REPO_READ) : NULL;
@@ -221,7 +228,7 @@ void deletions_list(struct http_request *req)
     json_t *items = visible_json(req, rows, count);
     if (count < query.limit && namesakes)
         json_array_extend(items, namesakes);
-    page_reply(req, items, count == query.limit ? rows[count - 1].id : 0);
+    deletions_reply(req, items, count == query.limit ? rows[count - 1].id : 0);
 }
 
 void deletions_get(struct http_request *req)
@@ -257,7 +264,7 @@ void deletions_files_list(struct http_request *req)
                 items, json_pack("{s:s, s:s, s:I, s:s, s:b}", "name", deletion_file_title(a, d.type, file),
                                  "path", file->path, "size", (json_int_t)file->size, "state",
                                  file_state(&d, file), "is_part", file->role == DELETION_PART));
-    page_reply(req, items, count == FILES_PER_PAGE ? files[count - 1].id : 0);
+    reply_json(req, 200, page_json(req, items, count == FILES_PER_PAGE ? files[count - 1].id : 0));
 }
 
 /* --- undoing --- */

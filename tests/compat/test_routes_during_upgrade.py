@@ -4,8 +4,6 @@ names a newer table or column would end the process."""
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import closing
 
-import pytest
-
 from route_examples import API, RouteObjects, request_of
 from route_fixture import ROUTES, route_server, tidy_up
 from upgrades import PREVIOUS, TODAY, make_leader, replace, run_previous, wait_state
@@ -20,7 +18,6 @@ def start_held(node):
     replace(node.start(), TODAY, hold=True)
 
 
-@pytest.mark.long
 def test_no_route_needs_the_new_schema(tmp_path):
     with route_server(tmp_path, start_held) as server:
         node = server.node
@@ -32,6 +29,16 @@ def test_no_route_needs_the_new_schema(tmp_path):
             assert response.status != 500, (route, response.body)
             tidy_up(given, server.audit(first))
         assert server.admin.must("GET", f"{API}/cluster")["schema"] == PREVIOUS.schema
+
+
+def test_the_list_of_deletions_tells_when_recording_begins(make_node):
+    node = make_node(start=False)
+    start_held(node)
+    admin = node.admin()
+    assert admin.must("GET", "/deletions")["recording"] is False
+    admin.must("POST", "/cluster/upgrade/finalize")
+    wait_state(admin, "done")
+    assert admin.must("GET", "/deletions")["recording"] is True
 
 
 def test_a_migration_ends_the_plans_that_are_running(make_node):

@@ -16,35 +16,33 @@ function periodText(period) {
 
 /**
  * Until the upgrade to 0.8.0 is finalized, only an explicit `keep_deleted` keeps anything, and it keeps no
- * repository. The server shows its version only to administrators.
- * @param {Reader} reader
+ * repository. A node that still runs an earlier release has no such route.
  */
-async function isBeforeRecords(reader) {
-  if (!reader.may('api_admin_permissions', 'admin')) return false;
-  const {version = ''} = await get('/cluster').catch(() => ({}));
-  return /^0\.[1-7]\./.test(version);
+async function isBeforeRecords() {
+  const {recording} = await get('/deletions').catch(() => ({}));
+  return !recording;
 }
 
 /**
  * The sentence for a dialog that asks whether to delete files of `repo`, or the repository itself.
- * @type {(repo: Json, reader: Reader, what?: 'files'|'repository') => Promise<string>}
+ * @type {(repo: Json, what?: 'files'|'repository') => Promise<string>}
  */
-export async function keepingText(repo, reader, what = 'files') {
+export async function keepingText(repo, what = 'files') {
   const isDefault = !repo.keep_deleted;
   const period = repo.keep_deleted || DEFAULT_PERIOD;
   if (kindOf(repo.type) !== 'hosted' || repo.build_cache || !/[1-9]/.test(period)) return t('keeping.none');
-  if ((isDefault || what === 'repository') && await isBeforeRecords(reader)) return t('keeping.none');
+  if ((isDefault || what === 'repository') && await isBeforeRecords()) return t('keeping.none');
   return t(isDefault ? 'keeping.default' : 'keeping.set', {time: periodText(period)});
 }
 
 /**
  * The same for files in these repositories. It promises nothing if the reader cannot see their settings.
- * @type {(names: string[], reader: Reader) => Promise<Content>}
+ * @type {(names: string[]) => Promise<Content>}
  */
-export function keepingNotes(names, reader) {
+export function keepingNotes(names) {
   const distinct = [...new Set(names)];
   return Promise.all(distinct.map(async (name) => {
     const {repo} = await get(repositoryApi(name)).catch(() => ({}));
-    return repo && h('p', null, distinct.length > 1 && `${name}: `, await keepingText(repo, reader));
+    return repo && h('p', null, distinct.length > 1 && `${name}: `, await keepingText(repo));
   }));
 }

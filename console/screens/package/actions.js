@@ -165,7 +165,7 @@ function remove({repository, about, version, reader, name}) {
       [[t('delete'), version.version]];
   const lost = digest ? version.imageTags : pathsOf(version.files);
   return action([icon('trash'), t('delete')], async () => {
-    const notes = await keepingNotes([about.repository], reader);
+    const notes = await keepingNotes([about.repository]);
     const box = dialog(
         t('package.ask delete', {name}),
         lost.length > 0 && h('p', null, t(digest ? 'image.about delete' : 'package.about delete')),

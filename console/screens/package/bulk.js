@@ -95,7 +95,7 @@ async function askToDeleteTags(place, entries) {
       apply(place, tags, (entry) => remove(entry, entry.version), 'tags.deleted', headers);
   const deleteImages = () => apply(
       place, onePerImage(entries), (entry) => remove(entry, imageOf(entry)), 'tags.images deleted', headers);
-  const notes = await keepingNotes(entries.map((entry) => entry.repository ?? repository), place.reader);
+  const notes = await keepingNotes(entries.map((entry) => entry.repository ?? repository));
   const box = dialog(
       t('selection.ask delete', {n: number(entries.length)}), nameList(namesOf(entries)),
       tags.length > 0 && h('p', null, t('tags.about delete')),
@@ -113,7 +113,7 @@ async function askToDeleteVersions(place, entries) {
   const remove = (/** @type {Json} */ entry) =>
       deleteVersion(holderOf(entry), place.about.title, entry.version, headers);
   const members = [...new Set(entries.map(holderOf))].filter((name) => name !== place.repository);
-  const notes = await keepingNotes(entries.map(holderOf), place.reader);
+  const notes = await keepingNotes(entries.map(holderOf));
   const box = dialog(
       t('selection.ask delete', {n: number(entries.length)}), nameList(namesOf(entries)),
       members.length > 0 && notice('warn', t('versions.in group', {members: members.join(', ')})), notes,

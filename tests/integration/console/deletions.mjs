@@ -120,11 +120,11 @@ async function promiseNothing() {
   await press('Delete repository');
   await see('This cannot be undone.');
 
-  await page.route('**/api/v1/cluster', (route) => route.fulfill({json: {version: '0.7.0'}}));
+  await page.route('**/api/v1/deletions', (route) => route.fulfill({json: {items: [], recording: false}}));
   await open('/repositories/files/files/');
   await press('Delete: many');
   await see('This cannot be undone.');
-  await page.unroute('**/api/v1/cluster');
+  await page.unroute('**/api/v1/deletions');
 }
 
 async function readOnly() {
