@@ -19,8 +19,13 @@ class Version(NamedTuple):
     number: str
     released: int
     taken_down: int = NEVER
+    copied: int = LONG_AGO  # An upstream can get a version later than its date says.
+
+    def is_listed(self, day):
+        return max(self.released, self.copied) <= day < self.taken_down
 
 
+VENDOR_GAINS_UTIL = 19
 VERSIONS = [
     # Two releases are taken down, and their successors must wait for the cooldown.
     Version("public", "lib", "1.0.0", LONG_AGO),
@@ -40,7 +45,20 @@ VERSIONS = [
     Version("public", "parser", "1.0.1", 15),
     # Someone takes the name of the company's package.
     Version("public", "core", "1.99.0", 1),
+    # The earlier member gains its own build of an old version, which the company has used for weeks.
+    Version("public", "util", "1.0.0", LONG_AGO),
+    Version("vendor", "util", "1.0.0", LONG_AGO, copied=VENDOR_GAINS_UTIL),
 ]
+# The tag `base:main` points to the newest of these multi-platform images that has not been taken down.
+BASE_IMAGES = [
+    Version("public", "base", "1", LONG_AGO),
+    Version("public", "base", "2", 3, taken_down=5),  # before anyone could pull it
+    Version("public", "base", "3", 10, taken_down=19),  # after a week of use
+    Version("public", "base", "4", 19, taken_down=21),
+    Version("public", "base", "5", 21),
+]
+USED_PLATFORMS = ("amd64", "arm64")
+PLATFORMS = (*USED_PLATFORMS, "ppc64le", "s390x")
 # On these days, `public` moves an image tag, an npm dist-tag and a Maven snapshot to builds 1, 2, 3...
 TAG_MOVES = (LONG_AGO, 2, 8, 15, 21, 23, 26)
 # No version leaves the cooldown on these days, because a proxy would list it without being able to fetch it.
@@ -51,14 +69,16 @@ ADVISORY_ARRIVES = 13
 TOOLS_IMAGE_IS_PUSHED = 14
 UPGRADES = {15: 1, 16: 2, 17: 3}  # day: node, in the month that has an upgrade
 EMPLOYEE_LEAVES = 16
+LEADER_DIES = (7, 18)
 NODE_IS_REPLACED = 22
 VULNERABLE_VERSIONS_ARE_BLOCKED = 24
+WRONG_RULE_IS_UNDONE = 28
 
-FLOATING = ("core", "lib", "parser", "sdk")
+FLOATING = ("core", "lib", "parser", "sdk", "util")
 # The days on which the lock files are written.
 LOCKS = {
-    1: {"core": "1.0.0", "lib": "1.1.0", "parser": "1.0.0", "sdk": "1.0.0"},
-    25: {"core": "1.0.0", "lib": "1.1.1", "parser": "1.0.1", "sdk": "1.0.0"},
+    1: {"core": "1.0.0", "lib": "1.1.0", "parser": "1.0.0", "sdk": "1.0.0", "util": "1.0.0"},
+    25: {"core": "1.0.0", "lib": "1.1.1", "parser": "1.0.1", "sdk": "1.0.0", "util": "1.0.0"},
 }
 
 

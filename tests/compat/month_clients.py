@@ -12,7 +12,15 @@ import subprocess
 
 import pydist
 from maven_kit import DEPLOY_FILE, QUICK, forget
-from month_calendar import AUDITS, FLOATING, LOCKS, TOOLS_IMAGE_IS_PUSHED, own_version, value_on
+from month_calendar import (
+    AUDITS,
+    FLOATING,
+    LOCKS,
+    TOOLS_IMAGE_IS_PUSHED,
+    USED_PLATFORMS,
+    own_version,
+    value_on,
+)
 from month_packages import MAVEN_FOLDER, MAVEN_GROUP, pom
 from npm_clients import Home
 from oci import sha
@@ -247,15 +255,16 @@ class Uv(Job):
 
 class Skopeo(Job):
     kind = "docker"
+    builds = (*Job.builds, "platforms")
 
     def configure(self):
         return {**os.environ, "HOME": str(self.home), "REGISTRY_AUTH_FILE": str(self.home / "auth.json")}
 
-    def pull(self, reference):
+    def pull(self, reference, platform="amd64"):
         target = self.workspace / "pulled"
         shutil.rmtree(target, ignore_errors=True)
-        self.run("skopeo", "--insecure-policy", "copy", "--src-tls-verify=false", "--src-creds",
-                 f"ci:{self.token}", f"docker://{self.address}/{reference}", f"dir:{target}")
+        self.run("skopeo", "--insecure-policy", "--override-arch", platform, "copy", "--src-tls-verify=false",
+                 "--src-creds", f"ci:{self.token}", f"docker://{self.address}/{reference}", f"dir:{target}")
         return self.catalog.label((target / "manifest.json").read_bytes())
 
     def pull_digest(self, name, label):
@@ -270,10 +279,13 @@ class Skopeo(Job):
                  "--dest-creds", f"ci:{self.token}", f"dir:{source}", f"docker://{self.address}/{reference}")
 
     def floating(self):
-        return {name: self.pull(f"team/{name}:main") for name in ("core", "sdk")}
+        return {name: self.pull(f"team/{name}:main") for name in ("core", "sdk", "util")}
 
     def tag(self):
         return {"tool": self.pull("team/tool:main")}
+
+    def platforms(self):
+        return {platform: outcome(self.pull, "team/base:main", platform) for platform in USED_PLATFORMS}
 
     def locked(self):
         return {"core": self.pull_digest("core", "own 1.0.0"),

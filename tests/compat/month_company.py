@@ -1,23 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
 """A company that goes through the calendar on three nodes, with a bucket and a load balancer."""
+import collections
 import contextlib
 import json
 import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
+from typing import NamedTuple
 
 import month_calendar as calendar
 from backups import check, wait_job
+from deletions import Deletions
 from download_record import affected, stored_number
 from fake_clock import Clock
 from membership import members
-from month_clients import JOBS
+from month_balancer import Balancer
+from month_clients import FAILED, JOBS, OK
 from month_packages import MAVEN_GROUP, Catalog, Registry
 from osv_feeds import CRITICAL, import_records, osv_record
-from pantera import PASSWORD, Cluster, Patient, wait_until
+from pantera import PASSWORD, USER, Cluster, Patient, wait_until
 from replicas import change_replica, check_replicas, was_replaced
 from slow_bucket import SlowBucket
-from spread import Site
 from upgrades import TODAY, Traffic, make_leader, replace, wait_state
 
 DAY_SECONDS = 86400
@@ -30,6 +33,7 @@ NODE_CONFIG = {"gc": {"interval": "3s", "grace": "10s"}}
 OLD_AND_UNUSED = {"older_than": "132h", "unused_for": "3d"}
 PACKAGE_RULES = [OLD_AND_UNUSED | {"keep_versions": 3}]
 IMAGE_RULES = [OLD_AND_UNUSED | {"match": "build-*"}, {"match": "main", "keep_versions": 3}]
+WRONG_RULES = [{"keep_versions": 1}]
 INDEX_PATHS = {"maven": "/{repo}/test/{name}/maven-metadata.xml", "npm": "/{repo}/{name}",
                "pypi": "/{repo}/simple/{name}/", "docker": "/v2/{repo}/team/{name}/manifests/main"}
 
@@ -52,6 +56,10 @@ class MonthClock(Clock):
         return int((time.time() + offset) * 1000)
 
 
+def rules_of(kind):
+    return IMAGE_RULES if kind == "docker" else PACKAGE_RULES
+
+
 class Company:
     def __init__(self, stack, folder, program):
         def closing(thing):
@@ -59,15 +67,17 @@ class Company:
 
         self.clock, catalog = MonthClock(folder), Catalog(folder)
         self.upstreams = {name: closing(Registry(name, catalog, self.clock)) for name in calendar.UPSTREAMS}
-        self.cluster = Cluster(folder / "cluster", closing(SlowBucket()).storage(), NODE_CONFIG)
+        self.bucket = closing(SlowBucket())
+        self.cluster = Cluster(folder / "cluster", self.bucket.storage(), NODE_CONFIG)
         stack.callback(self.cluster.stop)
         self.nodes = self.cluster.nodes
         for node in self.nodes:
             node.program = program
             node.env |= self.clock.env
         self.cluster.start()
-        self.site = closing(Site(self.nodes))
-        self.admin = self.site.client()
+        self.site = closing(Balancer(self.nodes))
+        self.admin = Patient(self.site, USER, PASSWORD)
+        self.costs = []
         self.create_repositories()
         ci_token, self.employee_token = self.create_accounts()
         self.jobs = {job.kind: job(folder, catalog, self.site.port, ci_token) for job in JOBS}
@@ -80,8 +90,7 @@ class Company:
         self.admin.must("PUT", "/cooldown/config", cooldown)
         self.admin.put_repo("files")  # for Traffic
         for kind in INDEX_PATHS:
-            rules = IMAGE_RULES if kind == "docker" else PACKAGE_RULES
-            create(f"{kind}-own", kind, storage="default", retention=rules)
+            create(f"{kind}-own", kind, storage="default", retention=rules_of(kind))
             for name, upstream in self.upstreams.items():
                 create(f"{kind}-{name}", f"{kind}-proxy", storage="default", cache=CACHE,
                        remotes=[{"url": upstream.remote(kind)}])
@@ -150,7 +159,30 @@ class Company:
             return response.status == 202 and response.json()
 
         job = wait_until("the end of the scheduled run", start, pause=0.2)
-        return wait_job(self.nodes, job["id"], self.admin.authorization)["state"]
+        return wait_job(self.nodes, job["id"], self.admin.authorization)
+
+    def set_rules(self, rules):
+        for kind in INDEX_PATHS:
+            change = {"retention": rules or rules_of(kind)}
+            self.admin.must("PATCH", f"/repositories/{kind}-own", {"repo": change})
+
+    def undo_a_wrong_rule(self):
+        """Someone runs a rule that also deletes what the locked builds use, and notices it at once."""
+        self.set_rules(WRONG_RULES)
+        run = self.run_retention()
+        self.set_rules(None)
+        seen = {"left": {kind: sorted(job.own_versions(self.admin)) for kind, job in self.jobs.items()}}
+        found = self.admin.api("GET", f"/deletions?request_id=retention-{run['id']}")
+        if found.status != 200:
+            return seen | {"undo": FAILED}
+        versions = [version for deletion in found.json()["items"]
+                    for version in Deletions(self.admin, deletion["repository"]).undo(deletion["id"])]
+        return seen | {"undo": [version for version in versions if version.get("skipped")] or OK}
+
+    def failover(self, day):
+        if day not in calendar.LEADER_DIES:
+            return contextlib.nullcontext()
+        return self.site.losing(self.cluster.leader())
 
     @contextlib.contextmanager
     def outage(self, day):
@@ -166,6 +198,23 @@ class Company:
         return all(
             node.client().repo("GET", path.format(repo=f"{kind}-{upstream}", name=uuid.uuid4())).status == 404
             for node in self.nodes for kind, path in INDEX_PATHS.items())
+
+    # --- what the builds cost ---
+
+    def upstream_requests(self):
+        return sum((upstream.take_requests() for upstream in self.upstreams.values()), collections.Counter())
+
+    @contextlib.contextmanager
+    def counting(self):
+        self.upstream_requests()  # These were the test's own.
+        self.site.unavailable = 0
+        yield
+        (storage,) = self.admin.at(self.cluster.leader()).must("GET", "/storages")
+        objects = self.bucket.objects.copy()
+        self.costs.append({
+            "upstream requests": self.upstream_requests(), "responses with 503": self.site.unavailable,
+            "stored bytes": storage["bytes"], "bytes kept for undo": storage.get("deleted_bytes", 0),
+            "bytes in the bucket": sum(len(objects[key]) for key in objects if key.startswith("blobs/"))})
 
     # --- what users see ---
 
@@ -191,8 +240,10 @@ class Company:
         return {"stored": sorted(stored), "downloads": sorted(downloads)}
 
     def observe(self, day):
-        seen = {"retention": self.run_retention()}
-        with self.outage(day), ThreadPoolExecutor() as pool:
+        seen = {"retention": self.run_retention()["state"]}
+        if day == calendar.WRONG_RULE_IS_UNDONE:
+            seen["wrong rule"] = self.undo_a_wrong_rule()
+        with self.outage(day), self.failover(day), self.counting(), ThreadPoolExecutor() as pool:
             for results in pool.map(lambda job: self.run_job(job, day), self.jobs.values()):
                 seen |= results
         if day:
@@ -207,9 +258,15 @@ class Company:
         return seen
 
 
+class Month(NamedTuple):
+    """Each list has one entry for each day."""
+
+    journal: list  # {subject: observation}, which is the same in every run
+    costs: list  # {subject: figure}, which varies a little
+
+
 def run_month(folder, program, upgrades=False):
-    """Returns the journal: a list with {subject: observation} for each day. `folder` keeps a copy, and the
-    clients' output."""
+    """`folder` keeps a copy of the result, and the clients' output."""
     journal = []
     with contextlib.ExitStack() as stack:
         company = Company(stack, folder, program)
@@ -220,4 +277,5 @@ def run_month(folder, program, upgrades=False):
             company.handle_events(day)
             journal.append(company.observe(day))
             (folder / "journal.json").write_text(json.dumps(journal, indent=1))
-    return journal
+            (folder / "costs.json").write_text(json.dumps(company.costs, indent=1))
+    return Month(journal, company.costs)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What users must see in the month according to the manual, and where 0.6.0 is meant to differ."""
+"""What users must see in the month according to the manual, and where 0.7.0 is meant to differ."""
 from typing import NamedTuple
 
 import month_calendar as calendar
@@ -7,15 +7,19 @@ from month_calendar import own_version, value_on
 from month_clients import FAILED, FORBIDDEN, OK
 
 PACKAGE_FORMATS = ("maven", "npm", "pypi")
-PUBLISHERS = {"core": "own", "lib": "public", "parser": "public", "sdk": "vendor", "tool": "public"}
+FORMATS = (*PACKAGE_FORMATS, "docker")
+PUBLISHERS = {"core": "own", "lib": "public", "parser": "public", "sdk": "vendor", "tool": "public",
+              "util": "public"}
 # What a range or a tag resolves to, from which day on. These are written out, and not derived from the
 # calendar, so that they share no logic with the mocks.
 RANGES = {
     "lib": {1: "1.1.0", 4: "1.0.0", 7: "1.1.1", 15: "1.2.0", 20: "1.1.1", 23: "1.2.1", 29: "1.3.0"},
     "parser": {1: "1.0.0", 18: "1.0.1"},
     "sdk": {1: "1.0.0", 8: "1.1.0", 26: "1.2.0"},
+    "util": {1: "1.0.0"},
 }
 TAG_BUILDS = {1: 1, 5: 2, 11: 3, 18: 4, 24: 5, 26: 6, 29: 7}
+BASE_BUILDS = {1: 1, 13: 3, 24: 5}
 AFFECTED = {"stored": [f"{kind}-public 1.0.0" for kind in PACKAGE_FORMATS],
             "downloads": ["alice npm-public 1.0.0", *(f"ci {kind}-public 1.0.0" for kind in PACKAGE_FORMATS)]}
 
@@ -25,8 +29,10 @@ def labelled(**versions):
 
 
 def kept_versions(day):
-    """The version that the locked builds use, and those of the last six days."""
-    return [own_version(published) for published in range(day + 1) if published == 0 or day - published < 6]
+    """The version that the locked builds use, and those of the last six days. The age of a restored version
+    starts again, so the month is too short to delete those."""
+    oldest = min(day, calendar.WRONG_RULE_IS_UNDONE) - 5
+    return [own_version(published) for published in range(day + 1) if published == 0 or published >= oldest]
 
 
 def builds(day):
@@ -34,7 +40,9 @@ def builds(day):
     newest = {name: value_on(day, timeline) for name, timeline in RANGES.items()}
     pins = value_on(day, calendar.LOCKS)
     is_blocked = day >= calendar.VULNERABLE_VERSIONS_ARE_BLOCKED and pins["parser"] == "1.0.0"
-    seen = {"docker floating": labelled(core=yesterday, sdk="1.0.0"),
+    base = f"public {value_on(day, BASE_BUILDS)}"
+    seen = {"docker floating": labelled(core=yesterday, sdk="1.0.0", util="1.0.0"),
+            "docker platforms": dict.fromkeys(calendar.USED_PLATFORMS, base),
             "docker locked": labelled(core="1.0.0", tool="2.0.0-rc.1"),
             "maven snapshot": {"nightly": f"own {yesterday}"}}
     for kind in PACKAGE_FORMATS:
@@ -58,13 +66,14 @@ def audit(day):
 
 
 def expected_day(day):
-    formats = (*PACKAGE_FORMATS, "docker")
-    seen = {"retention": "done"} | {f"{kind} publish": OK for kind in formats}
+    seen = {"retention": "done"} | {f"{kind} publish": OK for kind in FORMATS}
     if day == 0:
         return seen
-    seen |= builds(day) | {f"{kind} versions": sorted(kept_versions(day)) for kind in formats}
+    seen |= builds(day) | {f"{kind} versions": sorted(kept_versions(day)) for kind in FORMATS}
     if day in calendar.AUDITS:
         seen["npm audit"] = audit(day)
+    if day == calendar.WRONG_RULE_IS_UNDONE:
+        seen["wrong rule"] = {"left": dict.fromkeys(FORMATS, [own_version(day - 1)]), "undo": OK}
     status = 200 if day < calendar.EMPLOYEE_LEAVES else 401
     seen["employee"] = {"token": [status] * 3, "password": [status] * 3}
     if day >= calendar.ADVISORY_ARRIVES:
@@ -84,35 +93,32 @@ class Intended(NamedTuple):
     changelog: str  # the reason, in the words of CHANGELOG.md
     subjects: tuple[str, ...]
     days: tuple[int, ...]
-    before: object  # what 0.6.0 shows
+    before: object  # what 0.7.0 shows
 
 
-def in_floating_builds(package, formats=PACKAGE_FORMATS):
-    return tuple(f"{kind} floating {package}" for kind in formats)
+def subjects(step, formats=FORMATS):
+    return tuple(f"{kind} {step}" for kind in formats)
 
 
-MOVING_NAMES = "resolve to their newest allowed target"
-TAKEDOWNS = "A release that the upstream took down stayed listed while its successor was in cooldown"
-ONE_OWNER = "a cooldown, a block or an outage could replace a version with another member's build"
-WHOLE_AUDITS = "`npm audit` and npm's signing keys used only the first proxy of a group"
-TAG_PATTERNS = "also deleted the releases of an image named `dev-portal`"
-TAG_IN_COOLDOWN = (2, 3, 4, 8, 9, 10, 15, 16, 17, 21, 22, 23, 24, 25, 26, 27, 28)
+def days(first, last=calendar.LAST_DAY):
+    return tuple(range(first, last + 1))
+
+
+def left_by_the_wrong_rule(day):
+    return [own_version(published) for published in days(calendar.WRONG_RULE_IS_UNDONE - 1, day)]
+
+
+OWNERS = "Its content no longer changes when an earlier member publishes the same version or tag"
+UNDO = "Deletions can be undone"
+WITH_CHECKSUMS = ("npm", "pypi")  # in their lock files
 
 INTENDED = [
-    Intended(MOVING_NAMES, ("maven tag",), TAG_IN_COOLDOWN, FORBIDDEN),
-    Intended(MOVING_NAMES, ("npm tag",), TAG_IN_COOLDOWN, FAILED),
-    # While `public` is down, 0.6.0 serves the last image that was pulled.
-    Intended(MOVING_NAMES, ("docker tag",), tuple(set(TAG_IN_COOLDOWN) - {9, 27}), FORBIDDEN),
-    Intended(MOVING_NAMES, ("docker tag tool",), (27,), "public 2.0.0-rc.4"),
-    Intended(TAKEDOWNS, in_floating_builds("lib"), (4, 5, 6), "public 1.1.0"),
-    Intended(TAKEDOWNS, in_floating_builds("lib"), (20, 21, 22), "public 1.2.0"),
-    # npm prefers the version with the tag `latest`, which is the vendor's in both releases.
-    Intended(ONE_OWNER, in_floating_builds("sdk", ("maven", "pypi")), (6, 7), "public 1.1.0"),
-    Intended(ONE_OWNER, in_floating_builds("sdk", ("maven", "pypi")), (24, 25), "public 1.2.0"),
-    Intended(WHOLE_AUDITS, ("npm audit lib",), tuple(set(calendar.AUDITS) - {9, 27}), None),
-    Intended(WHOLE_AUDITS, ("npm audit",), (9,), {}),
-    Intended(TAG_PATTERNS, ("remaining images build-tools",), (30,), FAILED),
+    Intended(OWNERS, subjects("floating util"), days(19), "vendor 1.0.0"),
+    Intended(OWNERS, ("maven locked util",), days(19, 23), "vendor 1.0.0"),
+    Intended(OWNERS, subjects("locked", WITH_CHECKSUMS), days(19, 24), FAILED),
+    Intended(OWNERS, subjects("locked util", PACKAGE_FORMATS), days(25, 27), "vendor 1.0.0"),
+    Intended(UNDO, ("wrong rule undo",), (28,), FAILED),
+    Intended(UNDO, subjects("locked"), days(28), FAILED),
+    *(Intended(UNDO, subjects("versions"), (day,), left_by_the_wrong_rule(day)) for day in days(28)),
+    Intended(UNDO, ("remaining images core",), (30,), [f"own {kept}" for kept in left_by_the_wrong_rule(30)]),
 ]
-# A limit of the upgrade: these names move on day 15, before the cluster records earlier targets. They fail
-# as in 0.6.0 until the new target leaves the cooldown.
-NOT_FIXED_BY_THE_UPGRADE = {(17, "maven tag"), (17, "npm tag")}

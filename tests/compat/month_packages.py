@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The month's tiny packages, and the mock upstreams that offer them by the calendar."""
+import collections
 import contextlib
 import email.utils
 import functools
@@ -12,10 +13,10 @@ import time
 import pydist
 from format_bench import tarred
 from image_group import CONFIG, LAYER, described, made
-from month_calendar import LONG_AGO, TAG_MOVES, VERSIONS, Version
+from month_calendar import BASE_IMAGES, LONG_AGO, PLATFORMS, TAG_MOVES, VERSIONS, Version
 from moving_names import zipped
 from npm_kit import document, tgz
-from oci import OCI_MANIFEST, manifest, sha
+from oci import OCI_INDEX, manifest, sha
 from pypi_kit import JSON
 from upstream import Upstream
 
@@ -57,12 +58,12 @@ class Catalog:
         self.labels[sha(installed[kind])] = label
         return data
 
-    def build_image(self, label):
+    def build_image(self, label, platform="amd64"):
         """All images share their first layer, which retention must therefore keep."""
-        archives = [tarred({"source": text}, packing="") for text in ("shared", label)]
+        archives = [tarred({"source": text}, packing="") for text in ("shared", f"{label} {platform}")]
         layers = [gzip.compress(archive, mtime=0) for archive in archives]
         rootfs = {"type": "layers", "diff_ids": [sha(archive) for archive in archives]}
-        config = json.dumps({"architecture": "amd64", "os": "linux", "rootfs": rootfs}).encode()
+        config = json.dumps({"architecture": platform, "os": "linux", "rootfs": rootfs}).encode()
         data = manifest(described(config, CONFIG), [described(layer, f"{LAYER}+gzip") for layer in layers])
         self.labels[sha(data)] = label
         return made(data, [config, *layers])
@@ -97,7 +98,7 @@ class Registry(Upstream):
         self.headers[path] = {"Last-Modified": modified, **(headers or {})}
 
     def update(self, day):
-        listed = [v for v in VERSIONS if v.upstream == self.name and v.released <= day < v.taken_down]
+        listed = [version for version in VERSIONS if version.upstream == self.name and version.is_listed(day)]
         with self.lock:
             self.files.clear()
             for package in {version.package for version in listed}:
@@ -106,10 +107,14 @@ class Registry(Upstream):
                 self.offer_npm(package, versions, {"latest": versions[-1].number})
                 self.offer_pypi(package, versions)
             self.offer_image("sdk", f"{self.name} 1.0.0", LONG_AGO)
+            if any(version.package == "util" for version in listed):
+                self.offer_image("util", f"{self.name} 1.0.0", LONG_AGO)
             advisories = {}
             if self.name == "public":
                 self.offer_moving_names([move for move in TAG_MOVES if move <= day])
                 self.offer_image("core", "public 1.99.0", LONG_AGO)
+                for build in (build for build in BASE_IMAGES if build.is_listed(day)):
+                    self.offer_platforms(build)
                 advisories = {"lib": [UPSTREAM_ADVISORY]}
             self.files["npm/-/npm/v1/security/advisories/bulk"] = json.dumps(advisories).encode()
 
@@ -177,10 +182,28 @@ class Registry(Upstream):
         self.offer(f"pypi/{package}/", json.dumps(index).encode(), versions[-1].released,
                    {"Content-Type": JSON})
 
-    def offer_image(self, name, label, day):
-        image = self.catalog.image(label)
-        headers = {"Content-Type": OCI_MANIFEST, "Docker-Content-Digest": image.digest}
-        for reference in ("main", image.digest):
+    def offer_manifest(self, name, image, day, tags=("main",)):
+        headers = {"Content-Type": image.kind, "Docker-Content-Digest": image.digest}
+        for reference in (*tags, image.digest):
             self.offer(f"v2/team/{name}/manifests/{reference}", image.data, day, headers)
         for blob in image.blobs:
             self.offer(f"v2/team/{name}/blobs/{sha(blob)}", blob, day)
+
+    def offer_image(self, name, label, day):
+        self.offer_manifest(name, self.catalog.image(label), day)
+
+    def offer_platforms(self, build):
+        entries = []
+        for platform in PLATFORMS:
+            image = self.catalog.image(f"{self.name} {build.number}", platform)
+            self.offer_manifest(build.package, image, build.released, tags=())
+            entries.append(image.descriptor | {"platform": {"architecture": platform, "os": "linux"}})
+        index = json.dumps({"schemaVersion": 2, "mediaType": OCI_INDEX, "manifests": entries}).encode()
+        self.offer_manifest(build.package, made(index, [], OCI_INDEX), build.released)
+
+    def take_requests(self):
+        """Counts the requests since the last call, by format."""
+        formats = {"v2": "docker", "wheels": "pypi"}
+        with self.lock:
+            folders, self.log = [path.split("/")[0] for _, path, _ in self.log], []
+        return collections.Counter(formats.get(folder, folder) for folder in folders)

@@ -1,19 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One company's month with Maven, npm, uv and skopeo: on today's program, on 0.6.0, and with a rolling
+"""One company's month with Maven, npm, uv and skopeo: on today's program, on 0.7.0, and with a rolling
 upgrade in the middle. month_calendar.py has the events, and month_expected.py the results."""
+import collections
 import pathlib
 
 import pytest
 
 from compat_releases import RELEASES
-from month_calendar import UPGRADES
+from month_calendar import LEADER_DIES, UPGRADES, WRONG_RULE_IS_UNDONE
 from month_company import run_month
-from month_expected import EXPECTED, INTENDED, NOT_FIXED_BY_THE_UPGRADE
-from pantera import ROOT
+from month_expected import EXPECTED, INTENDED
+from pantera import ROOT, figure
 from upgrades import TODAY
 
 pytestmark = [pytest.mark.long, pytest.mark.weekly("Sat")]
-RELEASE = next(release for release in RELEASES if release.version == "0.6.0")
+RELEASE = next(release for release in RELEASES if release.version == "0.7.0")
 
 
 @pytest.fixture(scope="module")
@@ -47,11 +48,11 @@ def assert_none(found):
 
 
 def test_users_see_what_the_manual_promises(current):
-    assert_none(differences(current, EXPECTED))
+    assert_none(differences(current.journal, EXPECTED))
 
 
 def test_every_difference_from_the_release_is_intended(current, released):
-    found = differences(released, current)
+    found = differences(released.journal, current.journal)
     intended = {(day, subject): row.before
                 for row in INTENDED for day in row.days for subject in row.subjects}
     assert_none({key: values for key, values in found.items() if key not in intended})
@@ -64,15 +65,44 @@ def test_the_changelog_announces_each_intended_difference():
     assert [row.changelog for row in INTENDED if row.changelog not in newer_releases] == []
 
 
+def test_no_request_fails_when_the_leader_dies(current, released):
+    before, now = (sum(month.costs[day]["responses with 503"] for day in LEADER_DIES)
+                   for month in (released, current))
+    figure(f"responses with 503 when the leader dies: {before} in {RELEASE}, {now} now")
+    assert now == 0
+
+
+def daily(month, subject):
+    """After the wrong rule, the releases have different files."""
+    return [costs[subject] for costs in month.costs[:WRONG_RULE_IS_UNDONE]]
+
+
+def test_the_upstreams_get_no_more_requests(current, released):
+    before, now = (sum(daily(month, "upstream requests"), collections.Counter())
+                   for month in (released, current))
+    figure(f"upstream requests: {dict(before)} in {RELEASE}, {dict(now)} now")
+    assert now.keys() == before.keys() and now <= before
+
+
+def test_only_a_week_of_deletions_takes_more_space(current, released):
+    """The days are added up, because indexes are written and collected in the background."""
+    before, now = (sum(daily(month, "stored bytes")) for month in (released, current))
+    kept = daily(current, "bytes kept for undo")
+    figure(f"stored bytes: {now / before:.2f} of {RELEASE}, or {(now - sum(kept)) / before:.2f} without "
+           "deleted files")
+    assert now - sum(kept) < 1.1 * before
+    assert sum(daily(current, "bytes in the bucket")) < 1.1 * now
+    assert kept[-1] == pytest.approx(kept[-8], rel=0.1) and kept[-1] > 0
+
+
 def test_a_rolling_upgrade_changes_nothing_else(current, released, tmp_path):
     """While the nodes run different releases, each result must be that of one of them."""
-    upgraded = run_month(tmp_path, RELEASE.program, upgrades=True)
-    unlike_release, unlike_current = differences(upgraded, released), differences(upgraded, current)
+    upgraded = run_month(tmp_path, RELEASE.program, upgrades=True).journal
+    unlike_release = differences(upgraded, released.journal)
     wrong = {(day, subject): values for (day, subject), values in unlike_release.items()
              if day < min(UPGRADES)}
-    old_results = differences(released, current)
-    for (day, subject), values in unlike_current.items():
-        may_be_old = day < max(UPGRADES) or (day, subject) in NOT_FIXED_BY_THE_UPGRADE
-        if not (may_be_old and values == old_results.get((day, subject))):
+    old_results = differences(released.journal, current.journal)
+    for (day, subject), values in differences(upgraded, current.journal).items():
+        if day >= max(UPGRADES) or values != old_results.get((day, subject)):
             wrong[day, subject] = values
     assert_none(wrong)
