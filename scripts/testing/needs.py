@@ -52,7 +52,7 @@ GROUPS = {
     "compat": "images ldap maven node",
     "conformance": "browser deb node",
     "console": "browser maven node",
-    "dialects": "images node rpm",
+    "dialects": "images maven node rpm",
     "fleet": "engines images",
     "http": "balancers images node ruby",
     "import": "balancers images maven node",

@@ -57,8 +57,9 @@ def test_an_exemption_names_the_groups_that_it_opens(bench):
     block = bench.admin.must("POST", "/blocks", body | {"exempt": [proxy]})
     assert {warning.split("'")[1] for warning in block["warnings"]} == {inner, outer}
     assert statuses(bench, outer, "lib")[0] == 200
-    assert "effect" in str(bench.admin.api("PUT", f"/blocks/{block['id']}", {"exempt": [outer]}).headers)
-    assert statuses(bench, outer, "lib")[0] == 403
+    changed = bench.admin.api("PUT", f"/blocks/{block['id']}", {"exempt": [outer]})
+    assert "members" in changed.headers["Pantera-Warning"]
+    assert statuses(bench, outer, "lib")[0] == 200
 
 
 def test_a_question_needs_no_epoch(bench):
@@ -151,6 +152,9 @@ def test_a_block_of_a_file_counts_and_marks_only_what_it_refuses(bench):
     page = admin.must("GET", f"/repositories/{repo}/packages/tool.zip?version=")
     assert paths[0] in page["versions"][0]["install"][0]
     admin.must("DELETE", f"/blocks/{by_name['id']}")
+    assert block(paths[0])["matches"] == 1
+    assert check(set(paths[:2])) == (True, None)
     admin.put(f"/{repo}/tool.zip", b"top")
-    assert [block(path)["matches"] for path in (paths[0], paths[2])] == [1, 1]
-    assert check(set(paths)) == (True, None)
+    assert admin.get(f"/{repo}/tool.zip").body == b"top"
+    assert block("tool.zip")["matches"] == 1
+    assert admin.repo("GET", f"/{repo}/tool.zip").status == 403
