@@ -163,6 +163,9 @@ class RepeatedGets(Trait):
         compare_range(response, part, path)
         etag = head.headers["ETag"] if response.status == 200 and not is_dated(response, path) else None
         again = client.repo("GET", path, None, headers | {"If-None-Match": etag or '"another"'})
+        # Once a proxy has stored a file, its checksum comes from the file's row, and has no ETag.
+        if path.endswith(".sha1") and "ETag" not in again.headers and again.body == response.body:
+            etag = None
         assert again.status == (304 if etag else response.status), ("If-None-Match", path, again, response)
         assert not etag or again.headers["ETag"] == etag, ("If-None-Match", path, again.headers["ETag"], etag)
         self.last_statuses = (head.status, part.status, again.status)
