@@ -121,12 +121,20 @@ def is_dated(whole, path):
             or whole.body.startswith(b"-----BEGIN PGP SIGNED"))
 
 
+def is_checksum_from_row(response, path):
+    """A proxy serves the upstream's checksum file until it has stored the file that it describes. From then
+    on, the checksum comes from that file's row, and has no ETag."""
+    return path.endswith(".sha1") and "ETag" not in response.headers
+
+
 def compare_head(whole, head, path):
     if head.status == 200 and b"the upstream file failed verification" in whole.body:
         return  # a HEAD that fetches no bytes cannot find them wrong
     assert head.status == whole.status, ("HEAD", path, head, whole)
     if whole.status == 200 and not is_dated(whole, path):
         for name in ("Content-Type", "Content-Length", "ETag", "Docker-Content-Digest"):
+            if name == "ETag" and is_checksum_from_row(head, path):
+                continue
             if name in whole.headers:  # a proxy knows more about a file after it has fetched it
                 assert head.headers[name] == whole.headers[name], ("HEAD", path, name, head.headers[name],
                                                                    whole.headers[name])
@@ -163,8 +171,7 @@ class RepeatedGets(Trait):
         compare_range(response, part, path)
         etag = head.headers["ETag"] if response.status == 200 and not is_dated(response, path) else None
         again = client.repo("GET", path, None, headers | {"If-None-Match": etag or '"another"'})
-        # Once a proxy has stored a file, its checksum comes from the file's row, and has no ETag.
-        if path.endswith(".sha1") and "ETag" not in again.headers and again.body == response.body:
+        if is_checksum_from_row(again, path) and again.body == response.body:
             etag = None
         assert again.status == (304 if etag else response.status), ("If-None-Match", path, again, response)
         assert not etag or again.headers["ETag"] == etag, ("If-None-Match", path, again.headers["ETag"], etag)
