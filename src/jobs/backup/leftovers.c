@@ -4,7 +4,6 @@
  * as long as a complete backup of their age would. */
 #include <string.h>
 
-#include "pantera/base/text.h"
 #include "src/jobs/backup/backup.h"
 
 /* The rest of a backup's name tells its cluster, and whether it is a base. */
@@ -28,10 +27,10 @@ static bool file_stays(const char *file, void *arg)
     const struct leftovers *l = arg;
     size_t length = strlen(l->limit);
 
-    if (!text_has_suffix(file, ".db") && !text_has_suffix(file, ".objects"))
-        return true;
     if (length <= TIME_LENGTH || strcspn(file, ".") != length ||
         strncmp(file + TIME_LENGTH, l->limit + TIME_LENGTH, length - TIME_LENGTH) != 0)
+        return true;
+    if (strcmp(file + length, ".db") != 0 && strcmp(file + length, ".objects") != 0)
         return true;
     return strncmp(file, l->limit, TIME_LENGTH) >= 0 || has_manifest(l->catalog, file, length);
 }

@@ -114,7 +114,7 @@ def test_pruning_deletes_the_files_of_interrupted_backups(site):
     old, _, recent, kept = (site.back_up(metadata_only=True) for _ in range(4))
     for name in old, recent:
         (folder / f"{name}.json").unlink()
-    others = [f"{old[:20]}-base{old[20:]}", f"{old[:20]}-00000000"]
+    others = [f"{old[:20]}-base{old[20:]}", f"{old[:20]}-00000000", f"{old}.saved"]
     for name in others:
         (folder / f"{name}.db").write_bytes(b"x")
     last = site.back_up(metadata_only=True, keep=2)
