@@ -57,9 +57,11 @@ def test_only_the_hosted_urls_of_a_pubspec_are_converted(cli):
         "  long:\n    hosted:\n      name: long\n      url: 'URL'\n"
         "  reversed:\n    hosted:\n      url: URL\n      name: reversed\n"
         "  flow: {hosted: {name: flow, url: URL}, version: any}\n"
-        "  noted:\n    hosted: # private\n      name: noted # ours\n      url: URL\n"
-        "  fork:\n    git:\n      url: https://old.example/fork.git\n"
+        "  noted:\n    hosted: # CI/CD\n      name: noted # team a/b\n      url:\n        URL\n"
+        "  anchored:\n    hosted: &ours URL\n"
+        "  fork:\n    git: # was hosted:\n      url: https://old.example/fork.git\n"
         "reports:\n  self_hosted: https://reports.example\n"
+        "description: 'The manual is hosted: https://docs.example'\n"
     )
     proxy_create(cli, "pub")
     (cli.folder / "pubspec.yaml").write_text(text.replace("URL", OLD))
