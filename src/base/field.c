@@ -132,7 +132,7 @@ static const char *expected(enum field_type type, const json_t *v)
     case FIELD_SWITCH: return json_is_boolean(v) ? NULL : "true or false";
     case FIELD_NUMBER: return json_is_integer(v) ? NULL : "an integer";
     case FIELD_BYTES: return json_integer_value(v) > 0 ? NULL : "a number of bytes, or a size like \"10GB\"";
-    case FIELD_LIST: return is_list(v, 0) ? NULL : "a list of at most 256 strings";
+    case FIELD_LIST: return is_list(v, 0) ? NULL : "a list of at most 256 strings without tabs or newlines";
     case FIELD_MEMBERS: return is_list(v, 1) ? NULL : "a list of 1 to 256 repositories";
     case FIELD_OBJECT: return json_is_object(v) ? NULL : "an object";
     default: return NULL;
