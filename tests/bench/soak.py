@@ -118,6 +118,12 @@ def sample(nodes, s3):
             "tables_kib": tables_kib(nodes[0])}
 
 
+def run_retention(admin):
+    """The next request comes after a minute, just when the node would close the idle connection."""
+    with contextlib.closing(admin):
+        return admin.api("POST", "/retention", {}).status
+
+
 def prepare(cluster, upstream):
     """An administrator whose token outlasts the run."""
     for node in cluster.nodes:
@@ -147,10 +153,9 @@ def soak():
         clients = start_clients(pool, admins(), numbers, WARM_UP_MINUTES)
         for _ in range(WARM_UP_MINUTES):
             time.sleep(30)  # so that the last minute has its deletions
-            admin.api("POST", "/retention", {})
+            run_retention(admin)
             time.sleep(30)
         wait(clients)
-        admin.close()
         age_audit_log(cluster)
         began = time.monotonic()
         clients += start_clients(pool, admins(), numbers, MINUTES)
@@ -158,7 +163,7 @@ def soak():
             time.sleep(max(0, began + 60 * minute - time.monotonic()))
             samples.append({"minute": minute, **sample(cluster.nodes, s3),
                             "backup": shipping_status(admin)["state"],
-                            "retention": admin.api("POST", "/retention", {}).status})
+                            "retention": run_retention(admin)})
             say(json.dumps(samples[-1]))
         outcomes = sum((client.result() for client in clients), collections.Counter())
     return {"soak": {"succeeded": outcomes["succeeded"], "failed": outcomes["failed"], "samples": samples}}
