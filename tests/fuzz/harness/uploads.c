@@ -29,6 +29,11 @@ STAND_IN(void, http_body_collect, struct http_request *req, size_t limit, http_b
          body->size > limit ? ERR_TOO_BIG : OK, arg);
 }
 
+STAND_IN(int64_t, http_body_limit_exceeded, struct http_request *req)
+{
+    return -1; /* The limit only adds a detail to an error message. */
+}
+
 /* --- stages --- */
 
 struct stage {
