@@ -102,8 +102,13 @@ def test_a_fix_in_cooldown_is_reported_until_someone_allows_it(place, name):
     s.rule(refuse_from="high")
     [fix] = wait_until("the fix", waiting)
     assert (fix["version"].lstrip("v"), fix["advisories"], fix["severity"]) == ("1.4.0", [s.id], "high")
-    rejection = s.kind.download(s.admin, s.group, *s.subject("1.2.0"))
-    assert rejection.status == 403 and b"1.4.0 is in cooldown until" in rejection.body
+
+    def names_the_fix():  # The leader marks the fix in the background, so one node may know it first.
+        rejection = s.kind.download(s.admin, s.group, *s.subject("1.2.0"))
+        assert rejection.status == 403
+        return b"1.4.0 is in cooldown until" in rejection.body
+
+    wait_until("a rejection that names the fix", names_the_fix)
     assert s.statuses() == [403, 403, 403]
     s.admin.must("POST", "/exceptions", {"subject": fix["package"], "version": fix["version"],
                                          "repo": s.group, "reason": "the fix"})
