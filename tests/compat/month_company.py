@@ -29,6 +29,7 @@ ADVISORY = "CVE-2099-1"
 CACHE_SECONDS = 1
 CACHE = {"metadata": {"ttl": f"{CACHE_SECONDS}s"}, "negative": {"ttl": f"{CACHE_SECONDS}s"}}
 NODE_CONFIG = {"gc": {"interval": "3s", "grace": "10s"}}
+BUCKET_RATIO_LIMIT = 1.1
 # Five and a half days, so that the result does not depend on the time of day.
 OLD_AND_UNUSED = {"older_than": "132h", "unused_for": "3d"}
 PACKAGE_RULES = [OLD_AND_UNUSED | {"keep_versions": 3}]
@@ -209,12 +210,26 @@ class Company:
         self.upstream_requests()  # These were the test's own.
         self.site.unavailable = 0
         yield
-        (storage,) = self.admin.at(self.cluster.leader()).must("GET", "/storages")
-        objects = self.bucket.objects.copy()
+        storage = self.storage()
         self.costs.append({
             "upstream requests": self.upstream_requests(), "responses with 503": self.site.unavailable,
-            "stored bytes": storage["bytes"], "bytes kept for undo": storage.get("deleted_bytes", 0),
-            "bytes in the bucket": sum(len(objects[key]) for key in objects if key.startswith("blobs/"))})
+            "stored bytes": storage["bytes"], "bytes kept for undo": storage.get("deleted_bytes", 0)})
+
+    def storage(self):
+        (storage,) = self.admin.at(self.cluster.leader()).must("GET", "/storages")
+        return storage
+
+    def bucket_ratio(self):
+        """The bucket's size relative to the stored bytes. The garbage collector's grace period is real
+        time, which spans several days on a fast machine, so it first gets time to catch up."""
+        deadline = time.monotonic() + 60
+        while True:
+            objects = self.bucket.objects.copy()
+            size = sum(len(objects[key]) for key in objects if key.startswith("blobs/"))
+            ratio = size / self.storage()["bytes"]
+            if ratio < BUCKET_RATIO_LIMIT or time.monotonic() > deadline:
+                return ratio
+            time.sleep(1)
 
     # --- what users see ---
 
@@ -263,6 +278,7 @@ class Month(NamedTuple):
 
     journal: list  # {subject: observation}, which is the same in every run
     costs: list  # {subject: figure}, which varies a little
+    bucket_ratio: float  # after the last day
 
 
 def run_month(folder, program, upgrades=False):
@@ -278,4 +294,4 @@ def run_month(folder, program, upgrades=False):
             journal.append(company.observe(day))
             (folder / "journal.json").write_text(json.dumps(journal, indent=1))
             (folder / "costs.json").write_text(json.dumps(company.costs, indent=1))
-    return Month(journal, company.costs)
+        return Month(journal, company.costs, company.bucket_ratio())

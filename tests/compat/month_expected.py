@@ -94,6 +94,7 @@ class Intended(NamedTuple):
     subjects: tuple[str, ...]
     days: tuple[int, ...]
     before: object  # what 0.7.0 shows
+    is_certain: bool = True  # otherwise 0.7.0 may also show today's result
 
 
 def subjects(step, formats=FORMATS):
@@ -115,7 +116,9 @@ WITH_CHECKSUMS = ("npm", "pypi")  # in their lock files
 INTENDED = [
     Intended(OWNERS, subjects("floating util"), days(19), "vendor 1.0.0"),
     Intended(OWNERS, ("maven locked util",), days(19, 23), "vendor 1.0.0"),
-    Intended(OWNERS, subjects("locked", WITH_CHECKSUMS), days(19, 24), FAILED),
+    Intended(OWNERS, subjects("locked", WITH_CHECKSUMS), days(19, 23), FAILED),
+    # Another locked version is blocked on that day, and a client reports whichever download fails first.
+    Intended(OWNERS, subjects("locked", WITH_CHECKSUMS), (24,), FAILED, is_certain=False),
     Intended(OWNERS, subjects("locked util", PACKAGE_FORMATS), days(25, 27), "vendor 1.0.0"),
     Intended(UNDO, ("wrong rule undo",), (28,), FAILED),
     Intended(UNDO, subjects("locked"), days(28), FAILED),
