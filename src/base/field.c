@@ -107,19 +107,34 @@ void fields_understand(struct arena *a, const struct fields *table, json_t *obje
 
 /* --- checking --- */
 
+static bool is_string_array(const json_t *v)
+{
+    for (size_t i = 0; i < json_array_size(v); i++)
+        if (!json_is_string(json_array_get(v, i)))
+            return false;
+    return json_is_array(v);
+}
+
 static bool is_list(const json_t *v, size_t least)
 {
     const json_t *item;
     size_t i;
 
-    if (!json_is_array(v) || json_array_size(v) < least || json_array_size(v) > LIST_MOST)
+    if (!is_string_array(v) || json_array_size(v) < least || json_array_size(v) > LIST_MOST)
         return false;
     json_array_foreach ((json_t *)v, i, item) {
         const char *text = json_string_value(item);
-        if (!text || !*text || strlen(text) > LIMIT_PATH || strpbrk(text, "\t\r\n"))
+        if (!*text || strlen(text) > LIMIT_PATH || strpbrk(text, "\t\r\n"))
             return false;
     }
     return true;
+}
+
+enum err field_list_check(const char *key, const json_t *list, struct why *why)
+{
+    if (is_list(list, 0))
+        return OK;
+    return fail_input(why, key, "'%s' must be a list of at most 256 strings without tabs or newlines", key);
 }
 
 /* What the value must be, or NULL if it is that. */
@@ -132,7 +147,7 @@ static const char *expected(enum field_type type, const json_t *v)
     case FIELD_SWITCH: return json_is_boolean(v) ? NULL : "true or false";
     case FIELD_NUMBER: return json_is_integer(v) ? NULL : "an integer";
     case FIELD_BYTES: return json_integer_value(v) > 0 ? NULL : "a number of bytes, or a size like \"10GB\"";
-    case FIELD_LIST: return is_list(v, 0) ? NULL : "a list of at most 256 strings without tabs or newlines";
+    case FIELD_LIST: return is_string_array(v) ? NULL : "a list of strings";
     case FIELD_MEMBERS: return is_list(v, 1) ? NULL : "a list of 1 to 256 repositories";
     case FIELD_OBJECT: return json_is_object(v) ? NULL : "an object";
     default: return NULL;
@@ -148,6 +163,8 @@ static enum err value_check(const struct field *row, const char *key, const json
         enum err e = (row->check)(key, v, why);
         return e == OK && wanted ? fail_input(why, key, "'%s' must be %s", key, wanted) : e;
     }
+    if (row->type == FIELD_LIST)
+        return field_list_check(key, v, why);
     if (row->type == FIELD_DURATION)
         return typed_duration_check(key, text, row->least, row->most ? row->most : DURATION_MAX_MS, &number,
                                     why);

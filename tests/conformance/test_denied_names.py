@@ -114,7 +114,8 @@ def test_a_limited_proxy_serves_only_its_names(place, kind, rivals):
     rivals.relay.every = rivals.relay.relay
     rivals.limit(rivals.public, "other*", rivals.pattern)
     assert rivals.get(rivals.public, "1.9.0").status == 200
-    for names, reason in ([], b"at least one name"), ("other*", b"must be a list"), ([1], b"must be a list"):
+    for names, reason in (([], b"at least one name"), ("other*", b"must be a list"), ([1], b"must be a list"),
+                          (["a\nb"], b"without tabs or newlines")):
         wrong = place.admin.api("PATCH", f"/repositories/{rivals.public}", {"repo": {"only_upstream": names}})
         assert wrong.status == 400 and reason in wrong.body, wrong
 

@@ -84,6 +84,18 @@ def test_a_list_without_patterns_is_rejected(site, value):
     assert response.status == 400 and b"packages" in response.body
 
 
+@pytest.mark.parametrize("key", ["packages", "versions", "except"])
+@pytest.mark.parametrize("pattern", ["lib\nother", "lib\tother"])
+def test_a_pattern_with_a_newline_or_tab_gets_a_warning(site, key, pattern):
+    """0.7.0 accepted such patterns, which a block of text in YAML can produce."""
+    site.create("npm")
+    site.publish("1.0.0")
+    rules = [{key: [pattern], "keep_versions": 1}]
+    saved = site.client.must("PATCH", f"/repositories/{site.repo}", {"repo": {"retention": rules}})
+    (warning,) = saved["warnings"]
+    assert "matches nothing" in warning
+
+
 def test_one_pattern_needs_no_list(site):
     site.create("npm", retention=[{"packages": "lib", "versions": "1.*", "keep_versions": 1}])
     site.publish("0.9.0", "1.0.0", "1.1.0")

@@ -46,7 +46,8 @@ struct field {
     const char *standard; /* the default, as people would type it; or NULL */
     const char *words;    /* separated by spaces */
     int64_t least, most;
-    /* Replaces `words`, `least` and `most`. It runs before the JSON type is checked, so it gets any value. */
+    /* Replaces `words`, `least`, `most` and field_list_check. It runs before the JSON type is checked, so it
+     * gets any value. */
     enum err (*check)(const char *key, const json_t *value, struct why *why);
     size_t place; /* FIELD_PLACE, or 0 if the struct has no member for the key */
 };
@@ -70,6 +71,8 @@ void field_understand(struct arena *a, enum field_type type, json_t *object, con
 void fields_understand(struct arena *a, const struct fields *table, json_t *object);
 /* BAD_REQUEST, with the key as its culprit: a key is unknown, missing or has a wrong value. */
 enum err fields_check(const struct fields *table, const json_t *object, struct why *why);
+/* The usual limits of a FIELD_LIST, for a `check` that only adds to them. */
+enum err field_list_check(const char *key, const json_t *list, struct why *why);
 /* `noun` names the keys in the error, as in "the remote key". */
 void fields_needs(const struct fields *table, const json_t *object, const char *noun,
                   struct version_need *need);

@@ -26,7 +26,7 @@ static enum err allowlist_check(const char *key, const json_t *names, struct why
 {
     if (json_is_array(names) && json_array_size(names) == 0)
         return fail_input(why, key, "'%s' needs at least one name; to allow all names, remove the key", key);
-    return OK;
+    return field_list_check(key, names, why);
 }
 
 static enum err cache_check(const char *key, const json_t *value, struct why *why)
