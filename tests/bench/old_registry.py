@@ -10,6 +10,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from artifacts import fill, make_repositories, rows
+from backups import start_retention
 from deletions import delete_repository_for_good
 from job_issuer import job_token, key_set, trust_rule
 from load import option, say
@@ -114,7 +115,7 @@ def delete_repository(admin, files):
 def run_retention(admin, files):
     rules = [{"older_than": "30d", "keep_versions": KEPT_TAGS}]
     admin.must("PATCH", "/repositories/images", {"repo": {"retention": rules}})
-    job = admin.must("POST", "/retention", status=(200, 201, 202))["id"]
+    job = start_retention(admin)
     wait_until("retention", lambda: admin.must("GET", f"/jobs/{job}")["state"] not in ("waiting", "running"),
                PATIENCE_SECONDS, 0.1)
     left = number(admin.node, f"SELECT count(*) FROM {files}")

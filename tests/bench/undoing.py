@@ -10,6 +10,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from backups import start_retention
 from deletions import Deletions
 from load import DIR, option, say
 from npm_kit import publish
@@ -95,7 +96,7 @@ def undo_repositories(admin):
 
 def run_retention(admin):
     set_rules(admin, [{"keep_versions": 1}])
-    job = admin.must("POST", "/retention", status=(202,))["id"]
+    job = start_retention(admin)
     wait_until("retention", lambda: admin.must("GET", f"/jobs/{job}")["state"] not in ("waiting", "running"),
                PATIENCE_SECONDS, 0.1)
     set_rules(admin, None)

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
 import month_calendar as calendar
-from backups import check, wait_job
+from backups import check, start_retention, wait_job
 from deletions import Deletions
 from download_record import affected, stored_number
 from fake_clock import Clock
@@ -154,13 +154,7 @@ class Company:
 
     def run_retention(self):
         """The scheduler looks once a minute, which is longer than a day here."""
-        def start():
-            response = self.admin.api("POST", "/retention")
-            assert response.status in (202, 409), response
-            return response.status == 202 and response.json()
-
-        job = wait_until("the end of the scheduled run", start, pause=0.2)
-        return wait_job(self.nodes, job["id"], self.admin.authorization)
+        return wait_job(self.nodes, start_retention(self.admin), self.admin.authorization)
 
     def set_rules(self, rules):
         for kind in INDEX_PATHS:

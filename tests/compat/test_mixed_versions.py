@@ -7,7 +7,7 @@ import sqlite3
 
 import pytest
 
-from backups import back_up, folder_storage, keys, wait_job
+from backups import back_up, folder_storage, keys, run_retention, wait_job
 from command_line import FAILED, NOT_FOUND, USAGE, Cli
 from compat_releases import RELEASES
 from fake_clock import backdate
@@ -306,8 +306,7 @@ def test_retention_frees_layers_only_after_the_upgrade(make_node):
         return admin.must("GET", "/repositories/images/retention")
 
     def run():
-        job = admin.must("POST", "/retention", status=(202,))
-        return wait_job([held_node], job["id"], admin.authorization)["progress"]
+        return run_retention(admin, [held_node])["progress"]
 
     wait_until("the cluster's time", lambda: preview()["items"])
     assert [item["files"] for item in preview()["items"]] == [1]

@@ -6,17 +6,12 @@ import shutil
 import pytest
 
 import slow_bucket
-from backups import wait_job
+from backups import run_retention
 from fake_clock import backdate
 from image_site import QUICK_GARBAGE, ImageSite, image_of
 from oci import make_repo, sha
 from pantera import wait_until
 from upgrades import TODAY, replace, run_release, wait_state
-
-
-def run_retention(site):
-    job = site.client.must("POST", "/retention", status=(202,))["id"]
-    assert wait_job(site.nodes, job, site.client.authorization)["state"] == "done"
 
 
 def test_shared_and_abandoned_layers(make_node):
@@ -43,13 +38,13 @@ def test_shared_and_abandoned_layers(make_node):
     left_behind = sha(b"left behind").removeprefix("sha256:")
     for rules in ([{"match": "pr-*", "older_than": "1d"}], []):
         site.client.must("PATCH", "/repositories/images", {"repo": {"retention": rules}})
-        run_retention(site)
+        run_retention(site.client, site.nodes)
         assert site.select(f"SELECT 1 FROM artifact WHERE instr(path, '{left_behind}')")
 
     site.client.must("PUT", "/settings/retention", {"delete_orphaned_layers": True})
     preview = site.client.must("GET", "/repositories/images/retention")
     assert left_behind in str(preview["items"]) and preview["next_run"]
-    run_retention(site)
+    run_retention(site.client, site.nodes)
     assert site.used() == len(shared.data) + sum(map(len, shared.blobs))
     site.pull("images/app0", "1")
     for number in (0, *range(2, 30)):
@@ -92,7 +87,7 @@ def test_an_image_whose_rule_was_removed_stays(make_node):
     site.pull("images/app", old.digest)
     wait_until("the download", lambda: site.select("SELECT 1 FROM download"))
     wait_until("no other job", lambda: not site.select("SELECT 1 FROM job WHERE state = 'running'"))
-    run_retention(site)
+    run_retention(site.client, site.nodes)
     assert "app/_tags/1" not in site.paths()
     site.client.must("PATCH", "/repositories/images", {"repo": {"retention": []}})
     backdate(node, 3)
@@ -102,6 +97,6 @@ def test_an_image_whose_rule_was_removed_stays(make_node):
     wait_until("the rewrites", lambda: not site.select("SELECT 1 FROM rewrite"))
     site.client.must("PUT", "/settings/retention", {"delete_orphaned_layers": True})
     site.delete("images/app", new.digest)
-    run_retention(site)
+    run_retention(site.client, site.nodes)
     assert not site.has("images/app", "blobs", sha(b"2"))
     site.pull("images/app", old.digest)

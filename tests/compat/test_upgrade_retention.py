@@ -5,7 +5,7 @@ import random
 
 import pytest
 
-from backups import wait_job
+from backups import run_retention
 from fake_clock import backdate, stopped_replica
 from oci import make_group, make_repo, push_blob, push_image
 from pantera import wait_until
@@ -35,8 +35,7 @@ def days_pass(node):
 def left_by_run(node):
     admin = node.admin()
     wait_until("no other job", lambda: not column(node, "SELECT id FROM job WHERE state = 'running'"))
-    job = admin.must("POST", "/retention", status=(202,))
-    assert wait_job([node], job["id"], admin.authorization)["state"] == "done"
+    run_retention(admin, [node])
     return column(node, "SELECT path FROM artifact WHERE doc AND (path GLOB '*/_tags/*' OR path GLOB '*.sh')")
 
 

@@ -14,7 +14,7 @@ from urllib.parse import quote
 
 import pytest
 
-from backups import wait_job
+from backups import run_retention
 from command_line import Cli
 from deletions import Deletions
 from drivers import FORMATS
@@ -22,7 +22,6 @@ from fake_clock import Clock, skip_days
 from lifecycle_model import Moment, Name, Repository, Version
 from lifecycle_rejections import rejections_for
 from lifecycle_site import site_for
-from pantera import wait_until
 from retention_site import KINDS, STARTED_MS
 from upgrades import run_release
 
@@ -280,11 +279,7 @@ class History:
             self.retain(repo)
 
     def run_retention(self):
-        def start():
-            started = self.site.client.api("POST", "/retention")
-            return started.status != 409 and started.json()  # 409: the daily job is running
-        job = wait_job([self.site.node], wait_until("a new job", start)["id"], self.site.client.authorization)
-        assert job["state"] == "done", job
+        run_retention(self.site.client, [self.site.node])
 
     def accept_expiry(self, repo):
         """Returns what retention has deleted."""

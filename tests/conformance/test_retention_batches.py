@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from backups import wait_job
+from backups import start_retention, wait_job
 from drivers import FORMATS
 from fake_clock import stopped_replica
 from npm_kit import document, tgz
@@ -91,9 +91,9 @@ def visible_paths(site):
 def run_until_first_deletion(site):
     """Returns the id of the job."""
     count = len(visible_paths(site))
-    job = site.client.must("POST", "/retention", status=(202,))
+    job = start_retention(site.client)
     wait_until("the first deletion", lambda: len(visible_paths(site)) < count, pause=0.001)
-    return job["id"]
+    return job
 
 
 def restore_all(site, deleted):

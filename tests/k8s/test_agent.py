@@ -59,6 +59,7 @@ class RegistryBesideKubernetes:
 @pytest.fixture(name="site")
 def _site(values_file, tmp_path):
     site = RegistryBesideKubernetes(tmp_path)
+    site.shell("pantera retention run")  # now the daily run is not due
     kubectl("create", "namespace", NAMESPACE)
     create_pull_secret(site)
     yield site

@@ -65,6 +65,24 @@ def wait_job(nodes, number, authorization, seconds=JOB_SECONDS):
     return wait_until(f"the end of job {number}", ask, seconds, 0.1)
 
 
+def start_retention(admin):
+    """The ID of a new retention job. The leader can start the daily one at any time, so this waits for it."""
+    def start():
+        response = admin.api("POST", "/retention")
+        if response.status == 409 and b"not finished yet" in response.body:
+            return None
+        assert response.status == 202, response
+        return response.json()["id"]
+    return wait_until("the end of the daily retention job", start, JOB_SECONDS)
+
+
+def run_retention(admin, nodes, state="done"):
+    """The job's row. Afterwards the daily job is not due for a day, so it cannot get in a test's way."""
+    row = wait_job(nodes, start_retention(admin), admin.authorization)
+    assert row["state"] == state, row
+    return row
+
+
 def back_up(admin, nodes, storage="backups", state="done", **options):
     job = admin.must("POST", "/backups", {"storage": storage, **options}, status=(202,))
     row = wait_job(nodes, job["id"], admin.authorization)

@@ -3,7 +3,7 @@
 import hashlib
 import json
 
-from backups import wait_job
+from backups import run_retention
 from image_site import ImageSite
 from oci import make_group, make_repo
 from panguard import ask
@@ -87,14 +87,7 @@ class FleetSite(ImageSite):
     def run_retention(self):
         query = "SELECT 1 FROM counter WHERE name = 'settled_ms'"
         wait_until("the cluster's time", lambda: self.select(query))
-
-        def started():
-            answer = self.client.api("POST", "/retention")  # 409 during the daily run
-            return answer.status == 202 and answer.json()
-
-        row = wait_job(self.nodes, wait_until("the job's start", started)["id"], self.client.authorization)
-        assert row["state"] == "done", row
-        return row["progress"]
+        return run_retention(self.client, self.nodes)["progress"]
 
     def tags(self, name):
         return sorted(self.client.repo("GET", f"/v2/{name}/tags/list").json()["tags"])

@@ -3,6 +3,7 @@
 import os
 import random
 
+from backups import run_retention
 from deletions import Deletions
 from pantera import wait_until
 
@@ -17,7 +18,7 @@ class PackageSequence:
         self.site, self.random = site, random.Random(seed)
         self.kinds, self.packages = {}, {}
         self.published = 0
-        site.job("/retention")  # after this run, the daily one cannot start between two steps
+        run_retention(site.admin, [site.node])  # now the daily run cannot start between two steps
         for kind in formats:
             for number, package in enumerate(kind.packages[:2]):  # some drivers list a whole repository
                 repo = f"{kind}{number}"
@@ -65,8 +66,7 @@ class PackageSequence:
 
     def retain(self):
         """Other tests judge what retention deletes. Here it must keep the newest two versions."""
-        row = self.site.job("/retention")
-        assert row["state"] == "done", row
+        run_retention(self.site.admin, [self.site.node])
         for name, versions in self.packages.items():
             for version in list(versions)[:-2]:
                 if self.download(self.site, name, version).status == 404:

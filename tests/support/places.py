@@ -5,8 +5,9 @@ import functools
 import itertools
 import re
 
+from backups import start_retention, wait_job
 from command_line import admin_cli
-from pantera import Client, wait_until
+from pantera import Client
 from relays import SOURCES
 
 REQUESTS_OF_ONE_ADDRESS = 12  # a condition can turn each into four
@@ -92,17 +93,10 @@ class Place:
         self.run_retention()
 
     def run_retention(self):
-        started = []
-
-        def start():
-            started[:] = [self.admin.api("POST", "/retention")]
-            return started[0].status != 409  # the daily one is running
-
-        wait_until("the retention has started", start)
-        path = f"/jobs/{started[0].json()['id']}"
+        job = start_retention(self.admin)
         for client in self.admin.clients:  # nobody acknowledges its end, so nodes show it one after the other
-            wait_until("the end", lambda c=client: c.must("GET", path)["state"] not in ("waiting", "running"))
-        assert self.admin.must("GET", path)["state"] == "done", self.admin.must("GET", path)
+            row = wait_job([client.node], job, client.authorization)
+            assert row["state"] == "done", row
 
     def client(self, **identity):
         return Rotating(self.nodes, self.folder, self.traits, **identity)

@@ -10,7 +10,7 @@ from urllib.parse import quote
 
 import pytest
 
-from backups import wait_job
+from backups import run_retention
 from drivers import FORMATS
 from fake_clock import backdate
 from pantera import Node, wait_until
@@ -98,10 +98,7 @@ class RetentionSite:
         return {row["version"]: row["reason"] for row in self.show()["kept"]}
 
     def run(self, state="done"):
-        job = self.client.must("POST", "/retention", status=(202,))
-        row = wait_job([self.node], job["id"], self.client.authorization)
-        assert row["state"] == state, row
-        return row
+        return run_retention(self.client, [self.node], state)
 
     def garble(self, pattern):
         """Overwrites the stored bytes of the files whose path fits. Returns their paths."""

@@ -12,7 +12,7 @@ import time
 
 import pytest
 
-from backups import wait_job
+from backups import run_retention
 from command_line import FAILED, USAGE, Cli
 from pantera import binary, wait_until
 
@@ -151,9 +151,7 @@ def test_a_stored_rule_with_an_ambiguous_age_is_suspended(make_node, tmp_path):
     assert "rule 1 of repository 'files' is suspended" in cli.err and "months or minutes" in cli.err
     assert admin.must("GET", "/dashboard/repositories")["items"][0]["suspended_rules"] == 1
     wait_until("the cluster's time", lambda: reasons(admin) == ["no rule matches its name or path"])
-    started = wait_until("a run", lambda: admin.api("POST", "/retention").json().get("id"))
-    job = wait_job([node], started, admin.authorization)
-    assert (job["state"], job["progress"]["suspended_rules"]) == ("done", 1)
+    assert run_retention(admin, [node])["progress"]["suspended_rules"] == 1
 
 
 def test_a_terminal_gets_a_few_readable_lines(tmp_path):

@@ -5,6 +5,7 @@ import json
 
 import pytest
 
+from backups import run_retention
 from command_line import Cli
 from hosting_site import hosting_site, secret_values
 from pantera import Client, wait_until
@@ -37,7 +38,7 @@ def test_retention_keeps_what_runs_and_what_a_rollback_needs(site):
     assert "hosting:shop" not in site.cli("affected", "docker:kept@1")
 
     site.admin.must("PATCH", "/repositories/shop", {"repo": {"retention": [{"keep_versions": 1}]}})
-    site.cli("retention", "run")
+    run_retention(site.admin, site.nodes)
     site.admin.must("PATCH", "/repositories/shop", {"repo": {"retention": None}})
     assert site.admin.repo("GET", "/v2/shop/kept/tags/list").json()["tags"] == list("1235")
 

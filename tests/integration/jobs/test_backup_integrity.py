@@ -10,7 +10,7 @@ import time
 import pytest
 
 from backup_site import QUICK_GC, BackupSite, objects, spoil
-from backups import put_storage
+from backups import put_storage, run_retention
 from deletions import Deletions, delete_for_good
 from drivers import FORMATS
 from pantera import ROOT, figure_of, wait_until
@@ -175,7 +175,7 @@ def test_a_restored_cluster_deletes_nothing_until_it_may(site, make_site):
         site.put_repository(repo, "maven")
         for version in ("1", "2"):
             site.admin.put(f"/{repo}/org/lib/{version}/lib-{version}.jar", f"{repo} {version}".encode())
-    site.job("/retention")  # the daily run is not due now
+    run_retention(site.admin, [site.node])  # the daily run is not due now
     for repo in ("frozen", "open"):
         site.put_repository(repo, "maven", retention=[{"keep_versions": 1}])
     site.admin.must("PUT", "/repositories/frozen/read-only", {"reason": "legal hold"})
@@ -195,7 +195,7 @@ def test_a_restored_cluster_deletes_nothing_until_it_may(site, make_site):
     assert figure_of(new.admin, "pantera_deletions_held") == 1
 
     new.cli()("backup", "allow-deletions")
-    assert new.job("/retention")["state"] == "done"
+    run_retention(new.admin, [new.node])
     Deletions(new.admin, "open").purge()
     new.collect_garbage()
     assert not objects(new.node.data, b"other") and not objects(new.node.data, b"open 1")
@@ -238,7 +238,7 @@ def test_many_backups_and_jobs(site):
     listed = site.listed()
     assert len(listed) == 1201 and [n for n in listed if listed[n]] == [name]
     for _ in range(101):
-        site.job("/retention")
+        run_retention(site.admin, [site.node])
     kinds = [row["kind"] for row in site.admin.must("GET", "/jobs")["items"]]
     assert kinds == ["retention"] * 100 + ["backup"]
     assert site.metric("last_success_timestamp_seconds", "backup") > 0

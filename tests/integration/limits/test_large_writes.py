@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from backups import wait_job
+from backups import run_retention
 from deletions import delete_repository_for_good
 from npm_kit import publish
 from pantera import wait_until
@@ -142,8 +142,7 @@ def test_all_kinds_of_deletion_work_on_a_full_disk(make_node, small_disk, upstre
     admin.must("DELETE", "/repositories/lib/packages/ui?version=1.0.0")
     admin.must("POST", "/admin/revoke-user/ann")
     admin.must("POST", "/users/ann/disable")
-    retention = admin.must("POST", "/retention", status=(200, 201, 202))
-    assert wait_job([node], retention["id"], admin.authorization)["state"] == "done"
+    run_retention(admin, [node])
     admin.get("/files/folder/a.txt", 404)
     admin.get("/jars/org/tool/1.0/tool-1.0.jar", 404)
     assert not is_cached(admin)

@@ -10,7 +10,7 @@ from datetime import datetime
 
 from oci import EMPTY, OCI_INDEX, OCI_MANIFEST, expect, make_repo, manifest, push_blob, push_manifest, sha
 from pantera import Client, scale, wait_until
-from backups import wait_job
+from backups import run_retention, start_retention, wait_job
 from command_line import Cli
 from fake_clock import Clock, backdate, stopped_replica
 
@@ -61,11 +61,11 @@ def test_the_leader_is_killed_during_the_job(cluster):
     publisher = Publisher(cluster, admin.authorization)
     try:
         leader = cluster.leader()
-        job = admin.at(leader).must("POST", "/retention", status=(202,))
+        job = start_retention(admin.at(leader))
         wait_until("some deletions", lambda: admin.at(leader).repo("GET", path_of("p1", 0)).status == 404)
         leader.kill()
         others = cluster.others(leader)
-        row = wait_job(others, job["id"], admin.authorization)
+        row = wait_job(others, job, admin.authorization)
     finally:
         publisher.stop()
     assert row["state"] == "done", row
@@ -83,8 +83,9 @@ def test_the_command_line(cluster, tmp_path):
     config = tmp_path / "builds.json"
     config.write_text(json.dumps({"repo": {"type": "file", "storage": "default", "keep_deleted": "7d",
                                            "retention": [{"keep_versions": 1}]}}))
-    cli("repo", "create", "builds", "file", "--file", str(config))
     admin = cluster.node(1).admin()
+    run_retention(admin, cluster.nodes)  # now the daily run is not due
+    cli("repo", "create", "builds", "file", "--file", str(config))
     for number in range(3):
         admin.put(path_of("tool", number), b"%d" % number)
     assert sorted(row["version"] for row in cli.json("retention", "show", "builds")) == ["1.0", "1.1"]
@@ -120,7 +121,7 @@ def test_images_without_a_tag(make_node):
 
     wait_until("the cluster's time", settled)
     # After this run, the daily one is not due when the node starts again.
-    wait_job([node], client.must("POST", "/retention", status=(202,))["id"], client.authorization)
+    run_retention(client, [node])
     child, old = image(b"child"), image(b"old", "latest")
     index = json.dumps({"schemaVersion": 2, "mediaType": OCI_INDEX, "manifests": [child]}).encode()
     push_manifest(client, "images/app", index, "all", OCI_INDEX)
@@ -129,9 +130,7 @@ def test_images_without_a_tag(make_node):
     client.close()
     image(b"previous", "latest")  # with the next one, the two builds that the rule keeps
     new = image(b"new", "latest")
-    job = client.must("POST", "/retention", status=(202,))
-    row = wait_job([node], job["id"], client.authorization)
-    assert row["state"] == "done" and row["progress"]["parts"] == 2, row
+    assert run_retention(client, [node])["progress"]["parts"] == 2
     for kind, digest, status in (
             [("manifests", d["digest"], 200) for d in (child, signature, new)] +
             [("blobs", sha(b), 200) for b in (b"shared", b"child", b"signature", b"new", EMPTY)] +

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import image_group
-from backups import folder_storage, wait_job
+from backups import folder_storage, start_retention, wait_job
 from fake_clock import backdate, stopped_replica
 from oci import (
     DEST,
@@ -99,7 +99,7 @@ class Registry:
 
     def start(self, rules):
         self.configure(retention=rules)
-        return self.client.must("POST", "/retention", status=(202,))["id"]
+        return start_retention(self.client)
 
     def wait(self, job):
         row = wait_job([self.node], job, self.client.authorization, seconds=600)
@@ -270,7 +270,7 @@ def test_manifests_go_before_what_they_need(registry):
     push_manifest(registry.client, "images/app", index_of(*images), None, OCI_INDEX)
     registry.age()
     make_repo(registry.client, "images", retention=OLD, keep_deleted="1d")
-    registry.wait(registry.client.must("POST", "/retention", status=(202,))["id"])
+    registry.wait(start_retention(registry.client))
     order = [path for (path,) in registry.select("SELECT path FROM deleted_artifact ORDER BY id")]
     assert order[0] == path_of("manifests", index_of(*images))
     for n, image in enumerate(images):

@@ -5,7 +5,7 @@ from urllib.parse import quote
 
 import pytest
 
-from backups import wait_job
+from backups import run_retention
 from fake_clock import backdate
 from image_kinds import push, push_platforms
 from oci import call, expect, make_repo, tags
@@ -40,8 +40,7 @@ def wait_for_time(admin):
 
 def run(admin, *rules):
     admin.must("PATCH", REPO, {"repo": {"retention": rules}})
-    job = admin.must("POST", "/retention", status=(202,))["id"]
-    assert wait_job([admin.node], job, admin.authorization)["state"] == "done"
+    run_retention(admin, [admin.node])
 
 
 def test_patterns_match_tags_and_warn_if_they_cannot(admin):

@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from backups import wait_job
+from backups import run_retention
 from command_line import Cli
 from deletions import Deletions
 from fake_clock import backdate
@@ -38,9 +38,7 @@ class Store(ImageSite):
 
     def expect_run_to_free(self, repo, promised):
         before = self.size()
-        job = self.client.must("POST", "/retention", status=(202,))
-        report = wait_job(self.nodes, job["id"], self.client.authorization)
-        assert (report["state"], report["progress"]["freed_bytes"]) == ("done", promised)
+        assert run_retention(self.client, self.nodes)["progress"]["freed_bytes"] == promised
         assert self.size() >= before
         Deletions(self.client, repo).purge()
         wait_until("the purge", lambda: not self.select("SELECT 1 FROM deleted_artifact"))

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import image_group
-from backups import wait_job
+from backups import run_retention
 from fake_clock import backdate, stopped_replica
 from image_site import QUICK_GARBAGE, ImageSite, image_of, index_of
 from oci import DEST, ONE, SRC, Skopeo, call, code_of, expect, push_blob, push_manifest, referrers, sha
@@ -47,10 +47,9 @@ def delete_by_move(site, index):
     site.delete("other/app", index.digest)
 
 
-def run_retention(site):
+def retain(site):
     wait_until("the cluster's time", lambda: site.select("SELECT 1 FROM counter WHERE name = 'settled_ms'"))
-    job = wait_until("no other run", lambda: site.client.api("POST", "/retention").json().get("id"))
-    assert wait_job(site.nodes, job, site.client.authorization)["state"] == "done"
+    run_retention(site.client, site.nodes)
 
 
 WAYS = {
@@ -85,7 +84,7 @@ def test_retention_frees_an_image_that_was_pushed_today(site):
     site.push(APP, image_of("old", b"base", b"old layer"), "1")
     site.push(APP, image_of("new", b"base"), "2")
     site.client.must("PATCH", "/repositories/images", {"repo": {"retention": [{"keep_versions": 1}]}})
-    run_retention(site)
+    retain(site)
     assert not site.has(APP, "blobs", sha(b"old layer"))
     site.delete(APP, site.pull(APP, "2"))
     site.wait_empty()
@@ -205,7 +204,7 @@ def test_layers_without_a_manifest_go_after_a_day_without_a_rule(site):
     backdate(site.nodes[0], 2)
     site.client.close()
     push_blob(site.client, APP, b"of a push in progress")
-    run_retention(site)
+    retain(site)
     assert site.paths() == kept | {f"app/_blobs/{sha(b'of a push in progress').replace(':', '/')}"}
     site.pull(APP, untagged.digest)
 

@@ -5,7 +5,7 @@ import os
 import pytest
 
 import image_group
-from backups import wait_job
+from backups import run_retention
 from fake_clock import Clock, skip_days, stopped_replica
 from image_site import ImageSite, image_of, index_of
 from oci import call, expect, push_blob, push_manifest, sha, tags
@@ -40,8 +40,7 @@ class AgingImageSite(ImageSite):
 
     def retain(self, *rules):
         self.configure(retention=rules)
-        job = wait_until("no other run", lambda: self.client.api("POST", "/retention").json().get("id"))
-        assert wait_job(self.nodes, job, self.client.authorization)["state"] == "done"
+        run_retention(self.client, self.nodes)
 
     def build(self, *names):
         """Returns the index and its first platform."""

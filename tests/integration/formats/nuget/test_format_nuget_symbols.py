@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from backups import wait_job
+from backups import run_retention
 from client_habits import Dotnet
 from nuget_kit import SPEC
 from pantera import PASSWORD, USER, Client
@@ -139,8 +139,7 @@ def test_symbols_follow_their_version(bench, tmp_path):
 def test_retention_leaves_no_pdb_file(bench):
     repo = bench.repository("nuget", retention=[{"keep_versions": 1}])
     old, new = Build().push(bench, repo), Build("2.0.0").push(bench, repo)
-    job = bench.admin.must("POST", "/retention", status=(202,))
-    wait_job([bench.node], job["id"], bench.admin.authorization)
+    run_retention(bench.admin, [bench.node])
     assert (old.status(bench.admin, repo), new.status(bench.admin, repo)) == (404, 200)
     assert pdb_rows(bench, repo) == [f".symbols/lib.pdb/{new.guid.hex}/lib/2.0.0"]
 
