@@ -42,13 +42,15 @@ def fill(path, name="filler"):
 
 def leave(path, mebibytes):
     """Takes the free space of a volume, except for so much. Returns the name of the file that holds it."""
-    name = os.path.join(path, "filler")
+    name, sizes = os.path.join(path, "filler"), []
 
     def fill():
         with open(name, "wb") as f:
             volume = os.statvfs(path)
+            sizes.append(volume.f_bavail * volume.f_frsize - (mebibytes << 20))
             try:
-                os.posix_fallocate(f.fileno(), 0, volume.f_bavail * volume.f_frsize - (mebibytes << 20))
+                # A failed attempt can make the node release its reserve. The next one must not take that too.
+                os.posix_fallocate(f.fileno(), 0, min(sizes))
             except OSError as error:
                 assert error.errno == errno.ENOSPC  # the node has written since statvfs
                 return False

@@ -147,10 +147,10 @@ def test_a_full_volume_refuses_uploads_and_nothing_else(make_node, small_disk):
         admin.put(f"/files/{n}", data + bytes([n]))
     for n, left in enumerate((50, 0)):
         filler = leave(volume, left)
+        # Uploads succeed until the node has measured, and ten of them would make it release its reserve.
+        wait_until("measured", lambda: figure_of(admin, 'pantera_disk_free_bytes{volume="home"}') < 64 << 20)
         wait_until("refused", lambda: b"nearly full" in admin.repo("PUT", "/files/new", data).body)
         assert admin.repo("PUT", "/files/new", data).status == 507
-        # The node may have measured the volume while the filler was still growing.
-        wait_until("measured", lambda: figure_of(admin, 'pantera_disk_free_bytes{volume="home"}') < 64 << 20)
         if not left:
             wait_until("the reserve is used", lambda: not os.path.exists(f"{volume}/data/reserve"))
             assert node.stop() == 0
