@@ -87,19 +87,8 @@ struct path_rules copy_rules(struct worker *w, struct arena *a, const struct rep
     return rules;
 }
 
-/* 0: never. */
-static int64_t companion_expiry_ms(struct worker *w, struct arena *a, const struct repo *proxy,
-                                   const char *path)
-{
-    const struct file_want want = { .path = path, .change = FILE_MAY_CHANGE };
-    int64_t ttl_ms = copy_rules(w, a, proxy, &want).ttl_ms;
-    int64_t checked_ms = path_record_read(w, proxy, path, true).checked_ms;
-
-    return ttl_ms == TTL_FOREVER || checked_ms == 0 ? 0 : checked_ms + ttl_ms;
-}
-
 int64_t copy_follow_companions(struct worker *w, struct arena *a, const struct repo *proxy,
-                               const struct file_want *want)
+                               const struct file_want *want, struct path_rules *rules)
 {
     int64_t now_ms = clock_wall_ms(), next_ms = 0;
     struct upstream_row row;
@@ -114,7 +103,15 @@ int64_t copy_follow_companions(struct worker *w, struct arena *a, const struct r
         return 0; /* Every check is a whole download, so only a change is worth one. */
     for (const char **path = site_companions(w->reader, a, proxy->id, proxy->type, want->path); *path;
          path++) {
-        int64_t expiry_ms = companion_expiry_ms(w, a, proxy, *path);
+        const struct file_want companion = { .path = *path, .change = FILE_MAY_CHANGE };
+        int64_t ttl_ms = copy_rules(w, a, proxy, &companion).ttl_ms;
+        if (ttl_ms == TTL_FOREVER)
+            continue;
+        /* Any node can check the companion at any time without telling the others, and it expires again. */
+        if (rules->ttl_ms != TTL_FOREVER && ttl_ms < rules->ttl_ms)
+            rules->ttl_ms = ttl_ms;
+        int64_t checked_ms = path_record_read(w, proxy, *path, true).checked_ms;
+        int64_t expiry_ms = checked_ms ? checked_ms + ttl_ms : 0;
         if (expiry_ms > now_ms)
             next_ms = clock_earlier(next_ms, expiry_ms);
         else if (expiry_ms > 0)

@@ -14,9 +14,10 @@ int64_t lifetime_of_response(struct flight *f, const struct repo *proxy);
 /* The rules for the stored copy of `want`. Their ttl_ms is TTL_FOREVER if it never expires. */
 struct path_rules copy_rules(struct worker *w, struct arena *a, const struct repo *proxy,
                              const struct file_want *want);
-/* A file, its checksums and its signatures expire together. This doubts the copy of `want` if one of the
- * others has changed or expired since its last check. Returns when the next of them expires; 0: never. */
+/* A file, its checksums and its signatures expire together. This shortens the lifetime in the copy's `rules`
+ * to the shortest of the others, and doubts the copy if one of them has changed or expired since its last
+ * check. Returns when the next of them expires; 0: none is known to. */
 int64_t copy_follow_companions(struct worker *w, struct arena *a, const struct repo *proxy,
-                               const struct file_want *want);
+                               const struct file_want *want, struct path_rules *rules);
 
 #endif

@@ -54,8 +54,8 @@ static void companion_fetch(const struct serve *s, const struct repo *proxy, con
     if (!want->path)
         return;
     bool has_copy = registry_stat(s->worker->registry, a, proxy, want->path, &copy) == OK;
-    const struct path_rules rules = copy_rules(s->worker, a, proxy, want);
-    (void)copy_follow_companions(s->worker, a, proxy, want);
+    struct path_rules rules = copy_rules(s->worker, a, proxy, want);
+    (void)copy_follow_companions(s->worker, a, proxy, want, &rules);
     if (path_plan(s->worker, proxy, want->path, has_copy, &rules) != PLAN_ASK)
         return;
     const struct flight_order order = { .file = *want, .refresh = has_copy, .background = true };

@@ -122,13 +122,13 @@ static enum stored copy_refresh(struct serve *s, const struct repo *proxy, struc
 
     if (is_named_by_index || s->peeks || s->begun_ms < entry->fresh_until_ms)
         return STORED_GOOD;
-    const struct path_rules rules = copy_rules(s->worker, &s->req->arena, proxy, &s->want);
+    struct path_rules rules = copy_rules(s->worker, &s->req->arena, proxy, &s->want);
     if (rules.ttl_ms == TTL_FOREVER) {
         entry->fresh_until_ms = TTL_FOREVER;
         return STORED_GOOD;
     }
     int64_t companions_ms =
-        s->want.is_passed_on ? copy_follow_companions(s->worker, &s->req->arena, proxy, &s->want) : 0;
+        s->want.is_passed_on ? copy_follow_companions(s->worker, &s->req->arena, proxy, &s->want, &rules) : 0;
     const struct path_record record = path_record_read(s->worker, proxy, s->want.path, true);
     enum plan plan = c->refreshed ? PLAN_SERVE : proxy_plan(&record, &rules, clock_wall_ms());
     if (plan == PLAN_SERVE && record.is_stale)

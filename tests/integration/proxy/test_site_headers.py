@@ -4,6 +4,7 @@
 import concurrent.futures
 import contextlib
 import hashlib
+import random
 import threading
 
 import pytest
@@ -249,8 +250,33 @@ def test_a_file_and_its_companions_expire_together(bench, expired, order):
         files = release(bench.up, text, [expired])
         assert {path: get(bench, proxy, path).body for path in order} == files
         await_rows(bench, proxy)
-        for path in (*order, expired):  # The last check of the others lies before that of the expired one.
+        for path in order:
             get(bench, proxy, path)
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_companions_match_whatever_was_requested_before(bench, seed):
+    chance, proxy, paths = random.Random(seed), bench.proxy("file"), [FILE, SUM, SIGNATURE]
+    expired = paths[seed % 3]
+    for number in range(4):
+        files = release(bench.up, b"1.%d" % number, [expired])
+        assert {path: get(bench, proxy, path).body for path in chance.sample(paths, 3)} == files
+        for path in chance.choices(paths, k=8):
+            get(bench, proxy, path)
+            await_rows(bench, proxy)
+
+
+def test_a_checksum_expires_on_a_node_that_has_not_checked_its_file(cluster):
+    """Only the node that gets a 304 from upstream knows of it."""
+    first, second = (node.admin() for node in cluster.nodes[:2])
+    with contextlib.closing(Upstream()) as up:
+        config = {"type": "file-proxy", "storage": "default", "remotes": [{"url": up.url}]}
+        first.must("PUT", "/repositories/site", {"repo": config})
+        for text in (b"1.10", b"1.11", b"1.12"):
+            files = release(up, text, [FILE])
+            for client, path in [(second, SUM), (first, FILE)] * 3:
+                assert client.get(f"/site/{path}").body == files[path]
+                client.get("/site/?limit=100")  # as in await_rows
 
 
 def test_a_checksum_that_is_new_to_the_cache_gets_its_file(bench):
