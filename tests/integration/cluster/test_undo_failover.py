@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An undo or a purge loses its leader in the middle. Every version stays whole, and the command finishes."""
+"""An undo or a purge loses its leader in the middle. Every version stays whole, and the work finishes."""
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -45,11 +45,11 @@ class LargeDeletion:
     def kept_files(self):
         return number(self.node, "SELECT kept_files FROM deletion")
 
-    def lose_leader_during(self, verb):
+    def lose_leader_during_undo(self):
         """Returns the running command."""
         total = self.kept_files()
-        command = self.cli.start("deletion", verb, str(self.deletion))
-        wait_until(f"the {verb} has begun", lambda: self.kept_files() < total, pause=0.001)
+        command = self.cli.start("deletion", "undo", str(self.deletion))
+        wait_until("the undo has begun", lambda: self.kept_files() < total, pause=0.001)
         self.leader.kill()
         assert self.kept_files() > 0, "the command was finished before the leader was lost"
         return command
@@ -64,7 +64,7 @@ def finish(command):
                                   pytest.param(KINDS["maven"], marks=pytest.mark.long)], ids=str)
 def test_an_undo_finishes_under_the_next_leader(cluster, kind):
     large = LargeDeletion(cluster, kind)
-    finish(large.lose_leader_during("undo"))
+    finish(large.lose_leader_during_undo())
     assert large.files() == large.before
     for package in large.packages:
         assert kind.versions(large.admin, "libs", package) == {"1.0.0"}
@@ -73,9 +73,8 @@ def test_an_undo_finishes_under_the_next_leader(cluster, kind):
 
 def test_a_purge_finishes_even_without_its_client(cluster):
     large = LargeDeletion(cluster, KINDS["maven"])
-    command = large.lose_leader_during("purge")
-    command.kill()
-    command.communicate()
+    assert large.admin.must("POST", f"/deletions/{large.deletion}/purge")["more"]
+    large.leader.kill()
     assert large.admin.api("POST", f"/deletions/{large.deletion}/undo", {}).status == 409
     wait_until("no blob is left", lambda: number(large.node, "SELECT count(*) FROM blob") == 0)
     assert Deletions(large.admin, "libs").sizes() == {"size": 0, "artifact_count": 0, "deleted_size": 0}
