@@ -26,7 +26,7 @@ class TwoRegions(Pantera):
             folder = new_folder()
             bucket = S3(folder / "s3", "strict")
             stack.callback(bucket.stop)
-            relay = DelayingRelay(None, bucket.port, lambda port: self.regions.owner_of(port))
+            relay = DelayingRelay(None, bucket.port, lambda *ports: self.regions.owner_of(*ports))
             stack.callback(relay.close)
             self.regions = Regions(folder / "cluster",
                                    storage=bucket.storage(endpoint=f"http://127.0.0.1:{relay.port}"))

@@ -453,13 +453,15 @@ class Cluster:
             cluster.update(node.config.get("cluster", {}))
             node.config["cluster"] = cluster
 
-    def owner_of(self, port):
-        """Number of the node whose socket has this local port: who dialled a relay."""
+    def owner_of(self, port, relay_port):
+        """Number of the node that dialled a relay from `port`. Connections to other targets can have the same
+        local port."""
         inode = None
         with open("/proc/net/tcp", encoding="ascii") as f:
             for line in f.readlines()[1:]:
                 parts = line.split()
-                if int(parts[1].split(":")[1], 16) == port and parts[9] != "0":
+                ports = [int(address.split(":")[1], 16) for address in parts[1:3]]
+                if ports == [port, relay_port] and parts[9] != "0":
                     inode = parts[9]
                     break
         for node in self.nodes:

@@ -123,7 +123,7 @@ class Relay(Listener):
 
     def serve(self, sock, source_port):
         # Finding the owner is slow, and only a cut needs it.
-        source = self.sources[source_port] = functools.cache(lambda: self.owner_of(source_port))
+        source = self.sources[source_port] = functools.cache(lambda: self.owner_of(source_port, self.port))
         try:
             self.forward(sock, source)
         finally:
