@@ -79,6 +79,7 @@ def tour(site):
     admin.must("PUT", "/rate-limits/keeper", {"requests_per_minute": 0})
     admin.must("DELETE", "/rate-limits/keeper")
     admin.must("POST", "/storages/second/allow-deletions")
+    wait_until("the request counts", lambda: site.unrecorded().must("GET", "/busiest-accounts")["items"])
     site.pages(["/agents", "/busiest-accounts"])
     site.pages(f"{PANGUARD}/{path}" for path in ("agents", "overview", "threats/summary", "campaigns/stats",
                                                  "query/timeseries", "query/trends"))
