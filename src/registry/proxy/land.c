@@ -213,6 +213,14 @@ static void land_wrong(struct flight *f, const struct why *why)
     flight_again(f, ERR_UPSTREAM, &text);
 }
 
+static bool equals_copy(struct flight *f, const struct digest_values *digests)
+{
+    struct artifact_row stored;
+
+    return artifact_get(f->worker->reader, &f->arena, f->repo.id, f->order.file.path, &stored) == OK &&
+           memcmp(stored.digests.sha256, digests->sha256, sizeof digests->sha256) == 0;
+}
+
 /* False: the bytes are wrong or blocked, and the flight has gone on without them. */
 static bool land_accept(struct flight *f)
 {
@@ -234,6 +242,8 @@ static bool land_accept(struct flight *f)
         flight_end(f, e, &why);
         return false;
     }
+    if (f->order.refresh)
+        path_note_resent(f->repo.id, f->order.file.path, equals_copy(f, &digests));
     flight_release(f, digests.sha256, false);
     return true;
 }
@@ -368,6 +378,7 @@ void flight_unchanged(struct flight *f)
     bool is_back = proxy && absence_recall(f->worker, proxy, f->order.file.path).status != ABSENCE_NONE;
 
     path_note_checked(f->repo.id, f->order.file.path, false);
+    path_note_resent(f->repo.id, f->order.file.path, false);
     if (!upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.file.path, &row) &&
         (is_back || row.outdated_ms > row.checked_ms || clock_wall_ms() - row.checked_ms > REFRESH_MS)) {
         p = calloc(1, sizeof *p);

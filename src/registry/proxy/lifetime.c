@@ -87,6 +87,20 @@ struct path_rules copy_rules(struct worker *w, struct arena *a, const struct rep
     return rules;
 }
 
+static int64_t shortest_lifetime_ms(struct worker *w, struct arena *a, const struct repo *proxy,
+                                    const char **paths, int64_t own_ms)
+{
+    int64_t shortest_ms = own_ms;
+
+    for (; *paths; paths++) {
+        const struct file_want companion = { .path = *paths, .change = FILE_MAY_CHANGE };
+        int64_t ttl_ms = copy_rules(w, a, proxy, &companion).ttl_ms;
+        if (ttl_ms < shortest_ms)
+            shortest_ms = ttl_ms;
+    }
+    return shortest_ms;
+}
+
 int64_t copy_follow_companions(struct worker *w, struct arena *a, const struct repo *proxy,
                                const struct file_want *want, struct path_rules *rules)
 {
@@ -94,24 +108,21 @@ int64_t copy_follow_companions(struct worker *w, struct arena *a, const struct r
     struct upstream_row row;
     struct registry_stat copy;
 
-    if (upstream_row_get(w->reader, a, proxy->id, want->path, &row) != OK ||
+    if (rules->ttl_ms == TTL_FOREVER || upstream_row_get(w->reader, a, proxy->id, want->path, &row) != OK ||
         registry_stat(w->registry, a, proxy, want->path, &copy) != OK)
         return 0;
     if (row.outdated_ms > row.checked_ms)
         path_doubt(proxy->id, want->path, row.outdated_ms);
-    if (!row.etag && !row.last_modified && copy.size >= LARGE_FILE_BYTES)
-        return 0; /* Every check is a whole download, so only a change is worth one. */
-    for (const char **path = site_companions(w->reader, a, proxy->id, proxy->type, want->path); *path;
-         path++) {
-        const struct file_want companion = { .path = *path, .change = FILE_MAY_CHANGE };
-        int64_t ttl_ms = copy_rules(w, a, proxy, &companion).ttl_ms;
-        if (ttl_ms == TTL_FOREVER)
-            continue;
-        /* Any node can check the companion at any time without telling the others, and it expires again. */
-        if (rules->ttl_ms != TTL_FOREVER && ttl_ms < rules->ttl_ms)
-            rules->ttl_ms = ttl_ms;
+    bool is_check_a_download = (!row.etag && !row.last_modified) || path_was_resent(proxy->id, want->path);
+    if (is_check_a_download && copy.size >= LARGE_FILE_BYTES)
+        return 0; /* Only a change is worth that. */
+
+    /* Nodes do not tell each other of a check, so the companions' expiry times alone would not be enough. */
+    const char **companions = site_companions(w->reader, a, proxy->id, proxy->type, want->path);
+    rules->ttl_ms = shortest_lifetime_ms(w, a, proxy, companions, rules->ttl_ms);
+    for (const char **path = companions; *path; path++) {
         int64_t checked_ms = path_record_read(w, proxy, *path, true).checked_ms;
-        int64_t expiry_ms = checked_ms ? checked_ms + ttl_ms : 0;
+        int64_t expiry_ms = checked_ms ? checked_ms + rules->ttl_ms : 0;
         if (expiry_ms > now_ms)
             next_ms = clock_earlier(next_ms, expiry_ms);
         else if (expiry_ms > 0)

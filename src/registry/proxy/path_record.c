@@ -26,6 +26,7 @@ struct note {
     int64_t unlisted_ms;       /* monotonic; when the index was found to lack this file */
     uint64_t index_stamp;      /* the generation of the index at that time */
     uint64_t delay_ms;         /* of upstream's last response, if that was late */
+    bool was_resent;           /* the last check downloaded the unchanged file again */
 };
 
 /* Readers need no lock, because the cache copies a note as a whole. */
@@ -75,6 +76,19 @@ void path_note_checked(int64_t repo_id, const char *path, bool is_stale)
 bool path_is_stale(int64_t repo_id, const char *path)
 {
     return note_get(repo_id, path).record.is_stale;
+}
+
+void path_note_resent(int64_t repo_id, const char *path, bool was_resent)
+{
+    struct note note = edit_begin(repo_id, path);
+
+    note.was_resent = was_resent;
+    edit_end(repo_id, path, &note);
+}
+
+bool path_was_resent(int64_t repo_id, const char *path)
+{
+    return note_get(repo_id, path).was_resent;
 }
 
 void path_note_absent(int64_t repo_id, const char *path, int64_t absent_ms, uint64_t stamp)

@@ -6,6 +6,7 @@ import contextlib
 import hashlib
 import random
 import threading
+import time
 
 import pytest
 
@@ -277,6 +278,42 @@ def test_a_checksum_expires_on_a_node_that_has_not_checked_its_file(cluster):
             for client, path in [(second, SUM), (first, FILE)] * 3:
                 assert client.get(f"/site/{path}").body == files[path]
                 client.get("/site/?limit=100")  # as in await_rows
+
+
+def test_a_checksum_expires_when_its_lifetime_ends_for_the_file(bench):
+    proxy, lifetime = bench.proxy("file"), 2
+    release(bench.up, b"1.10")
+    bench.up.headers[SUM] = {"Cache-Control": f"max-age={lifetime}"}
+    begun = time.time()
+    get(bench, proxy, FILE)
+    await_rows(bench, proxy)
+    expiry = time.time() + lifetime
+    time.sleep(1)
+    get(bench, proxy, SUM)
+    await_rows(bench, proxy)
+    if time.time() >= begun + lifetime:  # On a very busy machine, the file has expired already.
+        expiry = time.time() + lifetime
+    files = release(bench.up, b"1.11")
+    wait_until("the expiry", lambda: time.time() > expiry)
+    assert [get(bench, proxy, path).body for path in (SUM, FILE)] == [files[SUM], files[FILE]]
+
+
+@pytest.mark.parametrize("validators", [{}, {"ETag": '"ignored"'}], ids=["none", "ignored"])
+def test_a_large_file_is_not_downloaded_for_every_check_of_its_checksum(bench, validators):
+    proxy, headers = bench.proxy("file"), {"Cache-Control": "max-age=9999", **validators}
+    bench.up.faults[FILE] = lambda handler: handler.answer(200, bench.up.files[FILE], headers)
+
+    def build():
+        for path in (SUM, FILE):
+            assert get(bench, proxy, path).body == bench.up.files[path]
+            await_rows(bench, proxy)
+
+    for version in (b"1", b"2"):
+        release(bench.up, version * (1 << 20), [SUM])
+        before = bench.up.count(FILE)
+        for _ in range(6):
+            build()
+        assert bench.up.count(FILE) - before == (2 if validators else 1)  # One check shows the cost.
 
 
 def test_a_checksum_that_is_new_to_the_cache_gets_its_file(bench):
