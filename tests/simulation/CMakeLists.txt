@@ -7,6 +7,6 @@ target_include_directories(simulate PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(simulate PRIVATE cluster storage base)
 foreach(name clock_gettime getrandom execv fdatasync meta_checkpointer_start meta_checkpointer_stop guard_install
     forward_answer meta_schema_known op_setting_put wal_begin raft_set_snapshot_threshold
-    raft_set_snapshot_trailing)
+    raft_set_snapshot_trailing meta_copy_open meta_copy_close)
   target_link_options(simulate PRIVATE -Wl,--wrap=${name})
 endforeach()

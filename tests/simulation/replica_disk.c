@@ -347,8 +347,40 @@ void replica_disk_begin(void)
     check(sqlite3_vfs_register(&vfs, 1) == SQLITE_OK);
 }
 
+/* --- the end of a process --- */
+
+/* storage/meta counts the open copies of a folder in a static variable, which a real process takes with it.
+ * While one is open, there are no checkpoints, and every further copy has the same content. */
+static struct {
+    struct meta_copy last;
+    unsigned count;
+} open_copies[SIM_NODES];
+
+enum err __real_meta_copy_open(const char *dir, struct meta_copy *ret, struct why *why);
+enum err __wrap_meta_copy_open(const char *dir, struct meta_copy *ret, struct why *why);
+enum err __wrap_meta_copy_open(const char *dir, struct meta_copy *ret, struct why *why)
+{
+    enum err e = __real_meta_copy_open(dir, ret, why);
+
+    if (e == OK) {
+        open_copies[world.at->id - 1].last = *ret;
+        open_copies[world.at->id - 1].count++;
+    }
+    return e;
+}
+
+void __real_meta_copy_close(struct meta_copy *copy);
+void __wrap_meta_copy_close(struct meta_copy *copy);
+void __wrap_meta_copy_close(struct meta_copy *copy)
+{
+    open_copies[world.at->id - 1].count--;
+    __real_meta_copy_close(copy);
+}
+
 void replica_disk_closed(struct machine *m, enum ending how)
 {
+    for (; open_copies[m->id - 1].count > 0; open_copies[m->id - 1].count--)
+        __real_meta_copy_close(&open_copies[m->id - 1].last);
     for (struct file *f = open_files, *next; f; f = next) {
         next = f->next;
         if (f->machine != m)
