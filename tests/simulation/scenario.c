@@ -311,6 +311,8 @@ static void describe(void)
 
 static bool healed(void)
 {
+    if (scenario.remote && !operator_finishes_upgrade()) /* A hold can keep remote members out. */
+        return false;
     return operator_satisfied() && clients_satisfied() && operator_finishes_upgrade();
 }
 
