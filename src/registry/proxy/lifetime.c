@@ -113,7 +113,8 @@ int64_t copy_follow_companions(struct worker *w, struct arena *a, const struct r
         return 0;
     if (row.outdated_ms > row.checked_ms)
         path_doubt(proxy->id, want->path, row.outdated_ms);
-    bool is_check_a_download = (!row.etag && !row.last_modified) || path_was_resent(proxy->id, want->path);
+    bool is_check_a_download =
+        (!row.etag && !row.last_modified) || path_is_always_resent(proxy->id, want->path);
     if (is_check_a_download && copy.size >= LARGE_FILE_BYTES)
         return 0; /* Only a change is worth that. */
 

@@ -16,7 +16,11 @@
 #include "src/registry/proxy/flight.h"
 #include "src/registry/proxy/unstored.h"
 
-enum { RECHECK_PAUSE_MS = 5000 };
+enum {
+    RECHECK_PAUSE_MS = 5000,
+    /* One is not enough: an ETag can change once, and two nodes can fetch the same change together. */
+    RESENDS_AS_PROOF = 2,
+};
 
 struct note {
     uint64_t stamp;            /* The note is valid while path_notes_stamp has this value. */
@@ -26,7 +30,7 @@ struct note {
     int64_t unlisted_ms;       /* monotonic; when the index was found to lack this file */
     uint64_t index_stamp;      /* the generation of the index at that time */
     uint64_t delay_ms;         /* of upstream's last response, if that was late */
-    bool was_resent;           /* the last check downloaded the unchanged file again */
+    unsigned resends;          /* checks in a row that downloaded the unchanged file again */
 };
 
 /* Readers need no lock, because the cache copies a note as a whole. */
@@ -82,13 +86,13 @@ void path_note_resent(int64_t repo_id, const char *path, bool was_resent)
 {
     struct note note = edit_begin(repo_id, path);
 
-    note.was_resent = was_resent;
+    note.resends = was_resent ? note.resends + 1 : 0;
     edit_end(repo_id, path, &note);
 }
 
-bool path_was_resent(int64_t repo_id, const char *path)
+bool path_is_always_resent(int64_t repo_id, const char *path)
 {
-    return note_get(repo_id, path).was_resent;
+    return note_get(repo_id, path).resends >= RESENDS_AS_PROOF;
 }
 
 void path_note_absent(int64_t repo_id, const char *path, int64_t absent_ms, uint64_t stamp)

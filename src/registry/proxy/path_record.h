@@ -26,7 +26,7 @@ void path_note_checked(int64_t repo_id, const char *path, bool is_stale); /* now
 bool path_is_stale(int64_t repo_id, const char *path);
 /* Whether upstream responded to the last check with the whole file, although it had not changed. */
 void path_note_resent(int64_t repo_id, const char *path, bool was_resent);
-bool path_was_resent(int64_t repo_id, const char *path);
+bool path_is_always_resent(int64_t repo_id, const char *path); /* It ignores conditional requests. */
 /* Changes with a purge or a new configuration, which ends all notes. Take it before upstream is asked. */
 uint64_t path_notes_stamp(int64_t repo_id);
 void path_note_absent(int64_t repo_id, const char *path, int64_t absent_ms, uint64_t stamp);

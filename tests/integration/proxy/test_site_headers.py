@@ -313,7 +313,23 @@ def test_a_large_file_is_not_downloaded_for_every_check_of_its_checksum(bench, v
         before = bench.up.count(FILE)
         for _ in range(6):
             build()
-        assert bench.up.count(FILE) - before == (2 if validators else 1)  # One check shows the cost.
+        assert bench.up.count(FILE) - before == (3 if validators else 1)  # Two checks show the cost.
+
+
+def test_one_new_etag_does_not_end_the_checks_of_a_large_file(bench):
+    proxy = bench.proxy("file")
+
+    def answer(handler):
+        headers = {"Cache-Control": "max-age=9999", "ETag": etag}
+        is_unchanged = handler.headers["If-None-Match"] == etag
+        handler.answer(304 if is_unchanged else 200, b"" if is_unchanged else bench.up.files[FILE], headers)
+
+    bench.up.faults[FILE] = answer
+    for version, etag in [(b"1", '"a"'), (b"1", '"b"'), (b"2", '"c"')]:
+        files = release(bench.up, version * (1 << 20), [SUM])
+        for path in (FILE, SUM, FILE):
+            assert get(bench, proxy, path).body == files[path], etag
+            await_rows(bench, proxy)
 
 
 def test_a_checksum_that_is_new_to_the_cache_gets_its_file(bench):
