@@ -193,7 +193,9 @@ def test_an_odd_upload_costs_little(hosted, case):
 @pytest.mark.long
 def test_an_odd_index_costs_little(proxy, upstream, case):
     name, index, statuses = ODD_INDEXES[case]
-    assert_modest(read_index(proxy(name), upstream, *index()), statuses)
+    files, path = index()
+    keys = {"cooldown": {"enabled": False}} if "shards" in path else {}  # conda has none under a cooldown
+    assert_modest(read_index(proxy(name, **keys), upstream, files, path), statuses)
 
 
 @pytest.mark.long
