@@ -170,8 +170,8 @@ class GroupModel:
 
     def has_own_url(self, group, version):
         """proxies.md: only the hosted member has the URL that the driver tries for an unlisted version."""
-        is_hosted = self.kind.name == "php" and self.hosted in self.holders(group, version)
-        return is_hosted and not self.refuses(self.hosted, version)
+        is_hosted = self.hosted in self.members(group) and version in self.hosted.builds
+        return self.kind.name == "php" and is_hosted and not self.refuses(self.hosted, version)
 
     def may_list_blocked_image(self, group, version):
         """images.md: a list of tags has no digests."""
