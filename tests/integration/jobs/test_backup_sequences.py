@@ -36,6 +36,7 @@ class Sequence(PackageSequence):
     def __init__(self, site, seed):
         super().__init__(site, seed, FORMATS)
         self.saved = {}
+        self.lost_after_deletion = set()  # objects that complete backups need only for deleted files
 
     # --- the steps ---
 
@@ -82,7 +83,7 @@ class Sequence(PackageSequence):
         if not self.complete():
             return
         name = self.random.choice(self.complete())
-        needed = self.needs(name)
+        needed = self.needs(name).keys() - self.lost_after_deletion
         copies = [p for p in objects(self.site.backups) if p.name in needed and p.stat().st_size]
         live = {p.name for p in objects(self.site.node.data)}
         copies += [p for p in copies if p.name not in live] * 20  # nothing can replace these
@@ -92,7 +93,18 @@ class Sequence(PackageSequence):
         self.random.choice(HARMS)(path)
         row = self.site.verify(backup=name)
         mended = path.exists() and path.read_bytes() == data
-        assert (row["state"] == "done", self.site.listed()[name]) == (mended, mended), row
+        if not mended and row["state"] == "done" and path in copies:
+            self.verify_all_that_need(path.name)
+        else:
+            assert (row["state"] == "done", self.site.listed()[name]) == (mended, mended), row
+
+    def verify_all_that_need(self, lost):
+        """backups.md: a backup stays complete without a deleted file. The restores show that it was one."""
+        self.lost_after_deletion.add(lost)
+        for name in [name for name in self.complete() if lost in self.needs(name)]:
+            row = self.site.verify(backup=name)
+            assert self.site.listed()[name] == (row["state"] == "done"), row
+            assert row["state"] == "failed" or "(deleted) is lost" in str(row["progress"]["warnings"]), row
 
     STEPS = (["publish"] * 4 + ["back_up"] * 4
              + ["delete", "retain", "collect", "rotate", "damage_store", "damage_backup"] * 2)
@@ -120,7 +132,8 @@ class Sequence(PackageSequence):
         """Most backups are pruned before the end, so this looks at their files after every step."""
         copies = {(p.name, hashlib.sha256(p.read_bytes()).digest()) for p in objects(self.site.backups)}
         for name in self.complete():
-            assert not self.needs(name).items() - copies, name
+            missing = dict(self.needs(name).items() - copies)
+            assert missing.keys() <= self.lost_after_deletion, name
 
     def assert_restores(self, name, new):
         """A backup of the metadata relies on the store: files that have left it may be named as lost."""

@@ -26,6 +26,21 @@ def test_server_accepts_the_variables_of_the_command_line(site):
     assert done.stdout == site.key(), done.stderr
 
 
+def test_lost_copy_fails_only_the_backups_from_before_its_deletion(site):
+    site.put_repository("files", "file")
+    site.admin.put("/files/report", b"report")
+    before = site.back_up()
+    assert site.admin.repo("DELETE", "/files/report").status == 204
+    after = site.back_up()
+    for path in {*objects(site.node.data, b"report"), *objects(site.backups, b"report")}:
+        path.unlink()
+
+    assert site.verify(backup=before)["state"] == "failed"
+    row = site.verify(backup=after)
+    assert row["state"] == "done" and "files/report (deleted) is lost" in row["progress"]["warnings"][0], row
+    assert site.listed() == {before: False, after: True}
+
+
 def test_lost_deleted_file_does_not_fail_backups_for_ever(site):
     site.put_repository("kept", "file", keep_deleted="366d")
 
