@@ -49,7 +49,7 @@ EXAMPLES = Examples(
         ),
         too_large=lambda: pypi_upload("1.0", "\n" + "x" * 8 * MIB),
         index_limit=192,
-        dense=lambda: empty_objects('{"files":[', "]}"),
+        dense=lambda: empty_objects('{"files":[],"unknown":', "}"),  # `files` is only scanned
     ),
     sample=Sample("lib", packed({"lib-1.0.0/PKG-INFO": PKG_INFO}), {"dep": ">=2.1"}),
     foreign_names="six-1.16.0-py3-none-any.whl six-1.16.tar.gz six-1.16.0 six/1.16.0",
