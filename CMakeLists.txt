@@ -1,6 +1,6 @@
 # One static library per folder, from the lowest layer up, as in README.md.
 cmake_minimum_required(VERSION 3.25)
-project(pantera VERSION 0.8.0 LANGUAGES C)
+project(pantera VERSION 0.9.0 LANGUAGES C)
 
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_EXTENSIONS ON)

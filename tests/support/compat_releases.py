@@ -73,7 +73,7 @@ def run(*command):
 
 RELEASES = [Release("0.1.0", "b8826bf"), Release("0.2.0", "69b88bb"), Release("0.3.0", "ade22092"),
             Release("0.4.0", "ae42f49f"), Release("0.5.0", "a7539f40"), Release("0.6.0", "3dc4bc1a"),
-            Release("0.7.0", "091c80fe")]
+            Release("0.7.0", "091c80fe"), Release("0.8.0", "96491ea4")]
 
 
 class Accepted(NamedTuple):

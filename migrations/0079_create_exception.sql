@@ -1,0 +1,1 @@
+-- The exceptions to the policy.

@@ -1,0 +1,1 @@
+-- Saved rules say what they mean.
