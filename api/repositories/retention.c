@@ -26,7 +26,7 @@ static int64_t undo_period_ms(struct http_request *req)
         return 0;
     const json_t *config = json_in(&req->arena, json_loads(row.config, 0, NULL));
     const char *period = json_string_value(json_get_nested(config, "repo.keep_deleted"));
-    return period || meta_reader_schema(reader) >= V0_8 ? keeping_period_ms(period) : 0;
+    return keeping_period_ms(period);
 }
 
 static void on_preview(struct http_request *req, enum err e, const struct why *why,
@@ -37,14 +37,6 @@ static void on_preview(struct http_request *req, enum err e, const struct why *w
         return;
     }
     json_array_extend(page->warnings, req->warnings);
-    const int since = V0_8; /* the last release that made the same rules keep more */
-    if (meta_reader_schema(worker_of(req)->reader) < since)
-        json_array_append_new(
-            page->warnings,
-            json_sprintf("this preview is only accurate on cluster version %s or later. Until the upgrade is "
-                         "finished, a "
-                         "leader on an older release may delete versions that the preview shows as kept",
-                         release_for_schema(since)));
     const char *marker = page->last ? base64url_encode(&req->arena, page->last, strlen(page->last)) : NULL;
     int64_t next_ms =
         retention_next_run(worker_of(req)->reader, &req->arena, req->params[0], clock_wall_ms());

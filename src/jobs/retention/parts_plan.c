@@ -23,12 +23,6 @@
 
 #include "pantera/base/digest.h"
 
-/* Before 0.6.0, pushes did not claim their parts, so only a day of rest showed that no push needs a part. */
-static bool parts_have_claims(const struct judge *j)
-{
-    return meta_reader_schema(j->job->worker.reader) >= V0_6;
-}
-
 /* --- packages in which nothing goes --- */
 
 /* Reading all manifests each day would cost a request to the store for each. The plan depends only on the
@@ -44,7 +38,6 @@ static uint64_t rows_hash(const struct parts_plan *plan)
     uint64_t hash;
 
     sha256_begin(&state);
-    sha256_more(&state, &(bool){ parts_have_claims(plan->judge) }, sizeof(bool));
     sha256_more(&state, &(bool){ plan->judge->order != NULL }, sizeof(bool));
     for (unsigned i = 0; i < plan->count; i++) {
         const struct part_node *node = &plan->nodes[i];
@@ -261,8 +254,6 @@ static bool is_unused_hidden(const struct judge *j, const struct retention_part 
 
     if (!part->hidden)
         return false;
-    if (!parts_have_claims(j))
-        return is_ordered && part->rested;
     return is_ordered || (j->deletes_orphans && (part->rested || fills_quota));
 }
 
@@ -279,12 +270,13 @@ static bool candidates_find_by_rows(struct parts_plan *plan)
     return has_any;
 }
 
-/* A part that has not rested is safe to delete only if pushes claim it, and note their use (file_use.h). */
+/* Once a deletion has begun, pushes note their use of the package's parts (file_use.h). Only then is it safe
+ * to delete a part that has not rested. */
 static bool sees_running_pushes(const struct parts_plan *plan)
 {
     for (unsigned i = 0; i < plan->count; i++)
         if (plan->nodes[i].is_own_mark || plan->nodes[i].is_gone)
-            return parts_have_claims(plan->judge);
+            return true;
     return false;
 }
 
@@ -368,16 +360,11 @@ static bool has_work(const struct parts_plan *plan)
     return plan->doomed_count > 0;
 }
 
-bool parts_wait_for_upgrade(const struct judge *j)
-{
-    return judge_has_parts(j) && meta_reader_schema(j->job->worker.reader) < V0_5;
-}
-
 enum err parts_plan_make(struct parts_plan *plan, struct judge *j, struct arena *a, const char *package,
                          const struct verdicts *going, struct why *why)
 {
     *plan = (struct parts_plan){ .judge = j, .arena = a, .package = package };
-    if (!judge_has_parts(j) || parts_wait_for_upgrade(j))
+    if (!judge_has_parts(j))
         return OK;
     parts_graph_list(plan, going);
     bool has_candidates = candidates_find_by_rows(plan);

@@ -58,9 +58,6 @@ struct parts_plan { /* everything is the arena's */
 };
 
 /* --- parts_plan.c --- */
-/* True while the cluster can have nodes of 0.4.0. They do not note that a push relies on a part, so all parts
- * stay. */
-bool parts_wait_for_upgrade(const struct judge *j);
 /* `going`: verdicts that are not carried out yet, or NULL. The plan is empty if the format has no parts, and
  * after an error, which means that a part could not be read. */
 enum err parts_plan_make(struct parts_plan *plan, struct judge *j, struct arena *a, const char *package,

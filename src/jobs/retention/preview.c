@@ -309,12 +309,6 @@ static void page_fill(struct preview *p)
         json_array_append_new(p->page.warnings,
                               json_string("because of cache.keep_vanished, a run deletes only the listed "
                                           "files that the upstream still has"));
-    if (parts_wait_for_upgrade(&judge))
-        json_array_append_new(
-            p->page.warnings,
-            json_sprintf("manifests and layers are kept until the cluster is upgraded to %s. However, a node "
-                         "running an older release may still delete them if it becomes the leader",
-                         release_for_schema(V0_5)));
     while (done < count && p->going.count < PAGE_GOING && p->kept.count < PAGE_KEPT &&
            !atomic_load(&p->abandoned))
         package_add(p, &judge, names[done++]);

@@ -24,7 +24,6 @@
 enum { KEEP_DAYS = 400, UNUSED_DAYS_MOST = 366 };
 /* Raise it when the same rules begin to delete more, so that the next run looks at all packages again. */
 enum { RULES_MEANING = 2 };
-#define FULL_NOTES_SCHEMA "evicted_file" /* a table of 0.5.0, so no node runs an earlier release */
 
 /* --- rules --- */
 
@@ -213,36 +212,12 @@ enum err retention_check(const json_t *rules, struct why *why)
     return rules ? rules_read(rules, &ignored, why) : OK;
 }
 
-/* 0: downloads were never noted, so nothing counts as unused. */
+/* The time from which all downloads are known, or 0. The first releases left some out, and
+ * 'download_partial_days' says for how long. */
 static int64_t noted_since(struct meta_reader *r)
 {
-    struct sql *q = sql_read(r, "SELECT value FROM counter WHERE name = 'download_since'");
-    int64_t day = sql_row(q) ? sql_int(q, 0) : 0;
-
-    sql_end(q);
-    return day * DAY_MS;
-}
-
-/* Up to 0.4.0, nodes noted no pulls through a docker group, and no paths that begin with a dot. Returns the
- * day from which all nodes have noted these too, or 0. */
-static int64_t fully_noted_since(struct meta_reader *r)
-{
-    struct sql *q = sql_read(r, "SELECT value FROM counter WHERE name = 'download_partial_days'");
-    int64_t since_ms = sql_row(q) ? noted_since(r) + sql_int(q, 0) * DAY_MS : 0;
-
-    sql_end(q);
-    return since_ms;
-}
-
-static bool is_in_group(struct meta_reader *r, const char *repo)
-{
-    struct sql *q = sql_read(r, "SELECT 1 FROM repository g, json_each(g.config, '$.repo.members') m "
-                                "WHERE m.value = ?");
-
-    sql_bind(q, "s", repo);
-    bool is_member = sql_row(q);
-    sql_end(q);
-    return is_member;
+    return DAY_MS * sql_number(r, "SELECT s.value + p.value FROM counter s, counter p "
+                                  "WHERE s.name = 'download_since' AND p.name = 'download_partial_days'");
 }
 
 const struct retention *retention_of(struct meta_reader *r, struct arena *a, const char *repo)
@@ -258,8 +233,7 @@ const struct retention *retention_with(struct meta_reader *r, struct arena *a, c
     json_t *config, *rules;
     char *text;
 
-    if (!reader_has(r, "retention") || repository_get(r, a, repo, &row) ||
-        !(config = json_loads(row.config, 0, NULL)))
+    if (repository_get(r, a, repo, &row) || !(config = json_loads(row.config, 0, NULL)))
         return NULL;
     arena_on_release(a, json_release, config); /* the rules borrow its strings */
     rules = draft ? draft : json_object_get(json_object_get(config, "repo"), "retention");
@@ -277,10 +251,7 @@ const struct retention *retention_with(struct meta_reader *r, struct arena *a, c
     t->type = row.type;
     retention_rules_load(r, a, rules, t);
     t->noted_ms = noted_since(r);
-    t->fully_noted_ms = fully_noted_since(r);
     t->folder = type_is_proxy(row.type) ? "" : type_versions(row.type); /* what goes is fetched again */
-    if (type_has_parts(row.type) && is_in_group(r, row.name))
-        t->noted_ms = t->fully_noted_ms;
     return t;
 }
 
@@ -299,17 +270,10 @@ const struct retention *retention_without_rules(struct meta_reader *r, struct ar
     return t;
 }
 
-/* Until the migration's rewrite has run, an older installation does not have its value yet. */
 bool retention_deletes_orphans(struct meta_reader *r)
 {
-    if (!reader_has(r, "part_claim"))
-        return false;
-    struct sql *q = sql_read(r, "SELECT 1 FROM rewrite WHERE name = 'orphaned layers' UNION ALL "
-                                "SELECT 1 FROM setting WHERE name = 'retention' "
-                                "AND NOT value ->> '$.delete_orphaned_layers'");
-    bool keeps = sql_row(q);
-    sql_end(q);
-    return !keeps;
+    return !sql_exists(r, "SELECT 1 FROM setting WHERE name = 'retention' "
+                          "AND NOT value ->> '$.delete_orphaned_layers'");
 }
 
 const struct retention *retention_in_effect(struct meta_reader *r, struct arena *a, const char *repo)
@@ -432,13 +396,13 @@ const char **retention_changed(struct meta_reader *r, struct arena *a, const str
 
 /* As long as downloads are noted for less than a rule's `unused_for`, nothing counts as unused. At the end of
  * this time any package can. */
-static bool notes_came_of_age(const struct retention *t, int64_t noted_ms, int64_t since_ms, int64_t now_ms)
+static bool notes_came_of_age(const struct retention *t, int64_t since_ms, int64_t now_ms)
 {
     bool came = false;
 
     for (unsigned i = 0; i < t->count; i++) {
-        int64_t end = noted_ms + t->rules[i].unused_ms;
-        came = came || (noted_ms && t->rules[i].unused_ms && end >= since_ms && end < now_ms);
+        int64_t end = t->noted_ms + t->rules[i].unused_ms;
+        came = came || (t->noted_ms && t->rules[i].unused_ms && end >= since_ms && end < now_ms);
     }
     return came;
 }
@@ -451,8 +415,7 @@ int64_t retention_done(struct meta_reader *r, const struct retention *t, int64_t
     sql_bind(q, "is", t->repo_id, t->text);
     done = sql_row(q) ? sql_int(q, 0) : 0;
     sql_end(q);
-    if (notes_came_of_age(t, t->noted_ms, done, now_ms) ||
-        notes_came_of_age(t, t->fully_noted_ms, done, now_ms))
+    if (notes_came_of_age(t, done, now_ms))
         return 0;
     for (unsigned i = 0; i < t->count; i++)
         if (t->rules[i].folders) /* A new folder displaces the files of other packages. */
@@ -471,22 +434,7 @@ bool retention_wanted(struct meta_reader *r)
     return wanted;
 }
 
-/* 0.5.0 deletes manifests and layers that 0.4.0 kept, and the preview lists them only after the upgrade.
- * Until a rewrite has noted the time of the upgrade, the present time stands in. */
-static int64_t upgrade_waits_until(struct meta_reader *r, int64_t repo_id)
-{
-    struct sql *q = sql_read(r, "SELECT c.value, p.type FROM counter c, repository p "
-                                "WHERE p.id = ? AND c.name = ifnull("
-                                "(SELECT 'settled_ms' FROM rewrite WHERE name = 'retention of images'), "
-                                "'retention_upgraded_ms')");
-
-    sql_bind(q, "i", repo_id);
-    int64_t until_ms = sql_row(q) && type_has_parts(sql_str(q, 1, NULL)) ? sql_int(q, 0) + DAY_MS : 0;
-    sql_end(q);
-    return until_ms;
-}
-
-static int64_t change_waits_until(struct meta_reader *r, int64_t repo_id)
+int64_t retention_waits_until(struct meta_reader *r, int64_t repo_id)
 {
     struct sql *q = sql_read(r, "SELECT done_ms FROM retention WHERE repo_id = ? AND rules = ''");
 
@@ -499,13 +447,6 @@ static int64_t change_waits_until(struct meta_reader *r, int64_t repo_id)
     int64_t changed_ms = sql_row(q) ? sql_int(q, 0) : 0;
     sql_end(q);
     return changed_ms && time_settled(r) >= changed_ms + 2 * DAY_MS ? 0 : until_ms;
-}
-
-int64_t retention_waits_until(struct meta_reader *r, int64_t repo_id)
-{
-    int64_t change_ms = change_waits_until(r, repo_id), upgrade_ms = upgrade_waits_until(r, repo_id);
-
-    return change_ms > upgrade_ms ? change_ms : upgrade_ms;
 }
 
 int64_t retention_next_run(struct meta_reader *r, struct arena *a, const char *repo, int64_t wall_ms)
@@ -532,17 +473,15 @@ void retention_note_change(struct txn *t, int64_t repo_id, const json_t *old, co
     const json_t *rules = json_object_get(json_object_get(config, "repo"), "retention");
     const json_t *old_rules = json_object_get(json_object_get(old, "repo"), "retention");
 
-    if (!json_array_size(rules) || !txn_has(t, "retention") || json_equal(rules, old_rules))
+    if (!json_array_size(rules) || json_equal(rules, old_rules))
         return;
-    check(sql_do(t,
-                 "INSERT INTO retention (repo_id, rules, done_ms) VALUES (?1, '', ?2) "
-                 "ON CONFLICT (repo_id) DO UPDATE SET rules = '', done_ms = ?2",
-                 "ii", repo_id, txn_date(t)) == OK);
+    check(
+        sql_run(t,
+                "INSERT INTO retention (repo_id, rules, done_ms, changed_settled_ms) VALUES (?1, '', ?2, ?3) "
+                "ON CONFLICT (repo_id) DO UPDATE SET rules = '', done_ms = ?2, changed_settled_ms = ?3",
+                repo_id, txn_date(t), txn_settled(t)) == OK);
     retention_patterns_note(t, repo_id, old_rules, rules);
     retention_dated_rules_note(t, repo_id, old_rules, rules);
-    /* Older schemas lack the column. */
-    (void)sql_do(t, "UPDATE retention SET changed_settled_ms = ? WHERE repo_id = ?", "ii", txn_settled(t),
-                 repo_id);
 }
 
 enum err op_retention_done(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -561,8 +500,7 @@ enum err op_retention_done(struct txn *t, const json_t *args, json_t **ret_resul
 
 void retention_drop(struct txn *t, int64_t repo_id)
 {
-    if (txn_has(t, "retention"))
-        check(!sql_do(t, "DELETE FROM retention WHERE repo_id = ?", "i", repo_id));
+    check(!sql_do(t, "DELETE FROM retention WHERE repo_id = ?", "i", repo_id));
 }
 
 int64_t download_day(struct meta_reader *r, int64_t repo_id, const char *path)
@@ -579,7 +517,7 @@ int64_t download_last_ms(struct meta_reader *r, int64_t repo_id, const char *pat
 {
     int64_t day_ms = download_day(r, repo_id, path) * DAY_MS;
 
-    if (day_ms == 0 || !reader_has(r, EVICTION_SCHEMA))
+    if (day_ms == 0)
         return day_ms;
     struct sql *q = sql_read(r, "SELECT used_ms FROM download WHERE repo_id = ? AND path = ?");
     sql_bind(q, "is", repo_id, path);
@@ -597,22 +535,19 @@ enum err op_download_note(struct txn *t, const json_t *args, json_t **ret_result
     if (json_array_size(files) > DOWNLOAD_NOTES)
         return fail(why, ERR_BAD_REQUEST, "download.note: bad arguments");
     check(!sql_do(t, "INSERT OR IGNORE INTO counter (name, value) VALUES ('download_since', ?)", "i", day));
-    if (txn_has(t, FULL_NOTES_SCHEMA))
-        check(sql_do(t,
-                     "INSERT OR IGNORE INTO counter (name, value) SELECT 'download_partial_days', "
-                     "max(? - value, 0) FROM counter WHERE name = 'download_since'",
-                     "i", day) == OK);
+    check(sql_do(t,
+                 "INSERT OR IGNORE INTO counter (name, value) SELECT 'download_partial_days', "
+                 "max(? - value, 0) FROM counter WHERE name = 'download_since'",
+                 "i", day) == OK);
     json_array_foreach ((json_t *)files, i, file) {
         const char *path = json_string_value(json_array_get(file, 1));
         int64_t count = json_array_size(file) > 2 ? json_integer_value(json_array_get(file, 2)) : 1;
         if (path)
-            check(!sql_do(t,
-                          "INSERT INTO download (repo_id, path, day, count) VALUES (?1, ?2, ?3, ?4) "
-                          "ON CONFLICT DO UPDATE SET day = max(day, ?3), count = count + ?4",
-                          "isii", json_integer_value(json_array_get(file, 0)), path, day, count));
-        if (path && txn_has(t, EVICTION_SCHEMA))
-            check(!sql_do(t, "UPDATE download SET used_ms = ? WHERE repo_id = ? AND path = ?", "iis", date_ms,
-                          json_integer_value(json_array_get(file, 0)), path));
+            check(!sql_do(
+                t,
+                "INSERT INTO download (repo_id, path, day, count, used_ms) VALUES (?1, ?2, ?3, ?4, ?5) "
+                "ON CONFLICT DO UPDATE SET day = max(day, ?3), count = count + ?4, used_ms = ?5",
+                "isiii", json_integer_value(json_array_get(file, 0)), path, day, count, date_ms));
     }
     sql_repeat(
         t, "DELETE FROM download WHERE (repo_id, path) = (SELECT repo_id, path FROM download WHERE day < ?)",

@@ -52,10 +52,10 @@ static enum miss selection_miss(const struct retention_rule *rule, const struct 
 /* An import counts as a use, because the downloads at its source are not known. */
 static bool is_unused_since(const struct retention *t, const struct retention_facts *f, int64_t since_ms)
 {
-    int64_t noted_ms = *f->path == '.' ? t->fully_noted_ms : t->noted_ms;
     int64_t download_day_end_ms = f->downloaded_ms + DAY_MS;
 
-    return noted_ms && noted_ms < since_ms && f->changed_ms < since_ms && download_day_end_ms < since_ms;
+    return t->noted_ms && t->noted_ms < since_ms && f->changed_ms < since_ms &&
+           download_day_end_ms < since_ms;
 }
 
 static bool has_original_date(const struct retention_facts *f)

@@ -18,22 +18,17 @@
  * "b/tool/1.0/tool-1.0.bin". */
 #define FOLDER "iif(a.version = '', a.path, substr(a.path, 1, instr(a.path, '/' || a.version || '/')))"
 #define FILES "a.repo_id = ?1 AND a.name = ?2 AND a.doc IS NOT NULL AND instr(a.path, ?3) > 0"
-#define SELECT_FILES(newer_columns)                                                                          \
+#define SELECT_FILES                                                                                         \
     "SELECT a.path, a.version, " FOLDER " AS folder, a.size, a.created_ms, a.modified_ms, "                  \
     "(SELECT day FROM download WHERE repo_id = a.repo_id AND path = a.path), "                               \
     "(SELECT sha256 FROM blob WHERE id = a.blob_id), "                                                       \
-    "a.doc, " newer_columns ", a.name FROM artifact a WHERE "
-#define PACKAGE_FILES(newer_columns) SELECT_FILES(newer_columns) FILES " ORDER BY folder, a.version, a.doc"
+    "a.doc, a.replaced_serial, a.origin, a.origin_ms, a.name FROM artifact a WHERE "
+#define PACKAGE_FILES SELECT_FILES FILES " ORDER BY folder, a.version, a.doc"
 /* '0' is the byte after '/'. The plus signs make SQLite search by path. */
-#define FILES_BELOW(newer_columns)                                                                           \
-    SELECT_FILES(newer_columns)                                                                              \
+#define FILES_BELOW                                                                                          \
+    SELECT_FILES                                                                                             \
     "a.repo_id = ?1 AND a.path > ?2 || '/' AND a.path < ?2 || '0' "                                          \
     "AND +a.doc IS NOT NULL ORDER BY +a.doc"
-#define FOR_SCHEMA(r, statement)                                                                             \
-    (meta_reader_schema(r) >= REPLACED_SERIAL_SCHEMA ? statement("a.replaced_serial, a.origin, a.origin_ms") \
-                                                     : statement("NULL, NULL, NULL"))
-
-enum { REPLACED_SERIAL_SCHEMA = 45 };
 
 static int64_t earlier(int64_t a, int64_t b)
 {
@@ -125,7 +120,7 @@ static void downloads_share(struct meta_reader *r, const struct retention *t, co
 struct retention_file *retention_files(struct meta_reader *r, struct arena *a, const struct retention *t,
                                        const char *package, unsigned *ret_count)
 {
-    struct sql *q = sql_query(r, FOR_SCHEMA(r, PACKAGE_FILES), t->repo_id, package, t->folder);
+    struct sql *q = sql_query(r, PACKAGE_FILES, t->repo_id, package, t->folder);
 
     struct retention_file *files = files_take(q, a, ret_count);
     dates_order(a, files, *ret_count);
@@ -137,7 +132,7 @@ struct retention_file *retention_files(struct meta_reader *r, struct arena *a, c
 struct retention_file *retention_below(struct meta_reader *r, struct arena *a, const struct retention *t,
                                        const char *folder, unsigned *ret_count)
 {
-    return files_take(sql_query(r, FOR_SCHEMA(r, FILES_BELOW), t->repo_id, folder), a, ret_count);
+    return files_take(sql_query(r, FILES_BELOW, t->repo_id, folder), a, ret_count);
 }
 
 const char *retention_next_folder(struct meta_reader *r, struct arena *a, const struct retention *t,

@@ -9,8 +9,6 @@
 #include "storage/meta/artifacts/retention_internal.h"
 #include "storage/meta/sql.h"
 
-#define PATTERNS_SCHEMA "tag_change" /* came with the column tag_patterns */
-
 /* The patterns in the stored rules of the repository ?1 that match only paths. */
 #define OLD_PATTERNS                                                                                         \
     "SELECT j.value ->> 'match' FROM repository r, json_each(r.config, '$.repo.retention') j WHERE r.id = "  \
@@ -19,8 +17,6 @@
 
 bool retention_pattern_is_old(struct meta_reader *r, int64_t repo_id, const char *pattern)
 {
-    if (!reader_has(r, PATTERNS_SCHEMA))
-        return true;
     return sql_exists(r, OLD_PATTERNS " INTERSECT SELECT ?2", repo_id, pattern);
 }
 
@@ -28,8 +24,6 @@ void retention_patterns_note(struct txn *t, int64_t repo_id, const json_t *old_r
 {
     struct arena *a = txn_arena(t);
 
-    if (!txn_has(t, PATTERNS_SCHEMA))
-        return;
     check(
         sql_run(
             t,
@@ -82,8 +76,6 @@ static bool was_saved_since_upgrade(struct meta_reader *r, struct arena *a, int6
 
 bool retention_rule_is_dated(struct meta_reader *r, struct arena *a, int64_t repo_id, const json_t *rule)
 {
-    if (meta_reader_schema(r) < V0_8)
-        return false;
     const char *stored =
         sql_text(r, a, "SELECT config -> '$.repo.retention' FROM repository WHERE id = ?", repo_id);
     return !text_contains(stored, rule) || was_saved_since_upgrade(r, a, repo_id, rule);
@@ -98,6 +90,6 @@ void retention_dated_rules_note(struct txn *t, int64_t repo_id, const json_t *ol
     json_array_foreach (rules, i, rule)
         if (!rules_contain(old_rules, rule) || was_saved_since_upgrade(txn_reader(t), a, repo_id, rule))
             json_array_append(dated, rule);
-    /* Older schemas lack the column. */
-    (void)sql_run(t, "UPDATE retention SET dated_rules = ? WHERE repo_id = ?", json_text(a, dated), repo_id);
+    check(sql_run(t, "UPDATE retention SET dated_rules = ? WHERE repo_id = ?", json_text(a, dated),
+                  repo_id) == OK);
 }

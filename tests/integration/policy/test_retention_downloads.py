@@ -67,6 +67,7 @@ def test_a_restore_does_not_take_lost_downloads_for_none(make_node, tmp_path, ba
     backdate(first.node, 10)
     with stopped_replica(first.node) as db:
         db.execute("REPLACE INTO counter (name, value) VALUES ('download_since', unixepoch() / 86400 - 20), "
+                   "('download_partial_days', 0), "
                    "('settled_ms', (unixepoch() - ? * 86400) * 1000)", (backup_age_days,))
     first.sign_in()
     first.back_up()

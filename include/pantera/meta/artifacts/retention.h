@@ -8,8 +8,7 @@
  * Cost:  retention_changed finds the packages in which a rule can fit since a time, by indexes. A run costs
  *        what has changed or has come of age, not what the repository holds. Only where versions share parts,
  *        each run reads the rows of all packages.
- * Ops:   download.note {day, files: [[repo_id, path, count?], ...]}: these files were downloaded so often;
- *        only older leaders read `day`
+ * Ops:   download.note {files: [[repo_id, path, count?], ...]}: these files were downloaded so often
  *        retention.done {repo_id, rules, done_ms}: the rules are applied up to then
  * Time:  `now_ms` is the settled time (meta/time.h), because a clock that jumps must not delete anything. */
 #ifndef PANTERA_META_RETENTION_H
@@ -50,7 +49,6 @@ struct retention {
     int64_t repo_id;
     const char *repo, *type, *text; /* text: differs if the rules do; NULL: there are no rules */
     int64_t noted_ms;               /* downloads are known since then; 0: none was noted */
-    int64_t fully_noted_ms;         /* the same for the downloads that 0.4.0 did not note */
     const char *folder;             /* only files below such a folder are versions ("/_tags/"); "": all */
     const struct repo_settings *settings; /* of the repository; NULL if there are no rules */
     const json_t *given;                  /* the rules as they were written, also the suspended ones */
@@ -116,8 +114,7 @@ void retention_advise(struct meta_reader *r, struct arena *a, const char *repo, 
                       const json_t *rules, json_t *warnings);
 void retention_understand(struct arena *a, json_t *rules);            /* see field_understand */
 void retention_needs(const json_t *rules, struct version_need *need); /* the marks of their keys */
-/* Reads the rules of a repository. The result and its strings are the arena's. NULL: it has none, or the
- * tables do not exist yet. */
+/* Reads the rules of a repository. The result and its strings are the arena's. NULL: it has none. */
 const struct retention *retention_of(struct meta_reader *r, struct arena *a, const char *repo);
 /* The same with the rules `draft` (borrowed; NULL: the stored ones) in place of the stored rules. */
 const struct retention *retention_with(struct meta_reader *r, struct arena *a, const char *repo,
