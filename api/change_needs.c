@@ -12,8 +12,6 @@
 #include "pantera/blob.h"
 #include "pantera/format.h"
 #include "pantera/jobs.h"
-#include "pantera/meta/policy/block.h"
-#include "pantera/meta/policy/cooldown.h"
 
 /* The settings that settings.def does not describe. */
 static const struct stored_setting {
@@ -103,8 +101,6 @@ static const struct {
     { "setting.put", setting_change_needs },
     { "setting.merge", setting_change_needs },
     { "job.start", job_start_needs },
-    { "block.add", block_needs },
-    { "cooldown.exempt", exemption_needs },
 };
 
 void api_change_needs(const char *op, const json_t *args, struct version_need *need)

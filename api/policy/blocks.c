@@ -283,28 +283,6 @@ static bool package_resolve(struct http_request *req, json_t *args)
     return !e;
 }
 
-/* A leader of 0.2.0 stores name and range as they come, so this node reads the notation for it. If a newer
- * leader would read the result differently, the arguments stay, and block_needs refuses them. False: the
- * error response has been sent. */
-static bool package_make_plain(struct http_request *req, json_t *args)
-{
-    struct block_subject s;
-    struct written again;
-    struct why why;
-
-    if (!json_object_get(args, "package") || meta_reader_schema(worker_of(req)->reader) >= V0_3)
-        return true;
-    enum err e = block_subject_read(&req->arena, args, &s, &why);
-    if (e) {
-        reply_refuse(req, e, &why);
-        return false;
-    }
-    if (package_read(&req->arena, json_get_text(args, "format"), s.package, s.versions, &again, NULL) == OK &&
-        strcmp(again.name, s.package) == 0 && strcmp(again.versions, s.versions) == 0)
-        json_object_update_new(args, json_pack("{s:s, s:s}", "package", s.package, "versions", s.versions));
-    return true;
-}
-
 /* In the form of block.exempt. */
 static const char *exempt_ids(struct http_request *req, const json_t *names)
 {
@@ -390,8 +368,8 @@ void blocks_post(struct http_request *req)
 {
     json_t *args = api_with_body(req, json_pack("{s:s}", "by", principal_of(req)->name));
 
-    if (expiry_convert(req, args) && package_resolve(req, args) && package_make_plain(req, args) &&
-        exempt_expand(req, args, NULL) && effect_check(req, args)) {
+    if (expiry_convert(req, args) && package_resolve(req, args) && exempt_expand(req, args, NULL) &&
+        effect_check(req, args)) {
         advise_block(req, args);
         api_propose(req, "block.add", args, created);
     } else {

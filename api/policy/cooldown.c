@@ -37,9 +37,9 @@ static void config_step(struct http_request *req, json_t *result)
         settings_saved(req, NULL);
         return;
     }
-    if (result) /* a leader of 0.4.0 gives no position */
+    if (result)
         json_object_update_new(
-            args, json_pack("{s:b, s:O*}", "continued", true, "after", json_object_get(result, "after")));
+            args, json_pack("{s:b, s:O}", "continued", true, "after", json_object_get(result, "after")));
     api_propose(req, "cooldown.config", json_copy(args), config_step);
 }
 

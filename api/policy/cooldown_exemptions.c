@@ -126,12 +126,11 @@ void exemption_create(struct http_request *req, exception_created_fn *then)
     } else if (repo_granted(req, repo) &&
                understood(req, &(struct cooldown_exemption){
                                    .repo = repo, .package = package, .version = version ? version : "*" })) {
-        const char *type = api_repository_type(req, repo);
         advise_exemption(req, repo, package);
         exception_propose(req, "cooldown.exempt",
-                          json_pack("{s:s*, s:s*, s:s, s:s, s:s, s:I, s:s}", "repo", repo, "type", type,
-                                    "package", package, "version", version ? version : "*", "reason", reason,
-                                    "until_ms", (json_int_t)until, "by", principal_of(req)->name),
+                          json_pack("{s:s*, s:s, s:s, s:s, s:I, s:s}", "repo", repo, "package", package,
+                                    "version", version ? version : "*", "reason", reason, "until_ms",
+                                    (json_int_t)until, "by", principal_of(req)->name),
                           (struct exception_scope){ exception_needs_cooldown, package }, then);
     }
 }

@@ -230,8 +230,6 @@ void release_create(struct http_request *req, const char *name, enum override_li
         json_object_set_new(args, "until_ms", json_integer(until_ms));
     if (limit != OVERRIDES_ALL_BLOCKS)
         e = targets_override_check(req, &repo, args, limit, &why);
-    if (e == OK && meta_reader_schema(worker_of(req)->reader) < V0_3)
-        e = unblock_make_plain(&req->arena, repo.type, args, &why);
     const struct exception_scope scope = { release_is_needed, json_string_at(body, "artifact") };
     if (e == OK)
         exception_propose(req, "cooldown.unblock", json_deep_copy(args), scope, then);

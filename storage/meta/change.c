@@ -167,23 +167,6 @@ static void hold_package(struct meta *m, int64_t repo_id, sqlite3_changeset_iter
     sql_end(q);
 }
 
-/* Caches know a package by its present key, which is the stored one in lower case or without its folders
- * (policy/old_keys.h). `owner` is the kind of a block, or the id of a repository. */
-static void hold_present_keys(struct meta *m, enum gen_kind kind, sqlite3_value *owner, const char *stored)
-{
-    const char *slash = strrchr(stored, '/');
-    struct arena a;
-
-    arena_init(&a);
-    const char *keys[] = { text_lower(&a, stored), slash ? slash + 1 : stored };
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
-        if (kind == GEN_BLOCK)
-            gen_hold(&m->held, kind, gen_block_hash(text_of(owner), keys[i]));
-        else
-            gen_hold(&m->held, kind, gen_artifact_hash(sqlite3_value_int64(owner), keys[i]));
-    arena_release(&a);
-}
-
 static void hold(struct meta *m, const struct watched *w, sqlite3_changeset_iter *change, int op)
 {
     uint64_t hash = 0;
@@ -211,8 +194,6 @@ static void hold(struct meta *m, const struct watched *w, sqlite3_changeset_iter
         recent_fetch_note(sqlite3_value_int64(first), text_of(key_value(change, op, 1)));
     if (w->kind == GEN_FOLDER && *text_of(key_value(change, op, 1)) == '/') /* a retired "/FOLDER/" */
         hold_folders(m, sqlite3_value_int64(first), text_of(key_value(change, op, 1)) + 1);
-    if (m->schema < V0_3 && (w->kind == GEN_BLOCK || w->kind == GEN_COOLDOWN))
-        hold_present_keys(m, w->kind, first, text_of(key_value(change, op, 1)));
     if (w->kind == GEN_BLOCK)
         gen_hold(&m->held, GEN_CONTENTS, 0);
     if (w->kind == GEN_COOLDOWN)

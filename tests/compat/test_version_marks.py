@@ -7,7 +7,6 @@ import socket
 import pytest
 
 from backups import back_up, folder_storage, wait_job
-from command_line import Cli
 from compat_installation import launcher
 from compat_marks import Request, put_repository, requests_for
 from compat_releases import RELEASES
@@ -17,7 +16,6 @@ from linters.tree import ROOT
 from npm_kit import publish, put_npm
 from panguard import ask
 from pantera import PASSWORD, wait_until
-from rpms import small_rpm
 from upgrades import TODAY, make_leader, replace, wait_state
 
 SECOND = RELEASES[1]
@@ -202,78 +200,6 @@ def test_marked_rows_wait_for_the_upgrade(make_cluster, tmp_path, rows_after, ad
     assert mixed.not_accepted(requests) == []
 
 
-def block(package, **more):
-    return Request("POST", "/blocks", {"package": package, "reason": "malware", **more})
-
-
-def exemption(package, version, **more):
-    body = {"package": package, "version": version, "reason": "needed", **more}
-    return Request("POST", "/cooldown/exemptions", body)
-
-
-@pytest.mark.long
-@EACH_LEADER
-def test_notations_hold_on_every_node_or_are_refused(make_cluster, tmp_path, address, leader):
-    mixed = Mixed(make_cluster, SECOND, leader)
-    admin, versions = mixed.admin, ["1.3.0", "2.1.0", "3.0.0"]
-    put_npm(admin, retention=[{"keep_versions": 9}])
-    for version in versions:
-        publish(admin, "left-pad", version)
-
-    def statuses():
-        return [mixed.statuses(f"/npm/left-pad/-/left-pad-{version}.tgz") for version in versions]
-
-    assert mixed.not_accepted([
-        block("npm:left-pad@1.3.0"), block("npm:left-pad@^2"), block("deb:tool=1.0-1"),
-        block("pypi:Six==1.0"), put_repository("far", "npm-proxy", address, {}), exemption("@scope/*", "1.*"),
-        exemption("lib", "1.2.3", repo="far")]) == []
-    assert statuses() == [{403}, {403}, {200}]
-    unblock = "/repositories/npm/cooldown/unblock"
-    admin.must("POST", unblock, {"artifact": "left-pad", "version": "^2"}, status=(400,))
-    admin.must("POST", unblock, {"artifact": "left-pad@1.3.0"})
-    assert statuses() == [{200}, {403}, {200}]
-    cli = Cli(str(tmp_path / "operator"), f"http://127.0.0.1:{admin.node.api_port}").login()
-    cli("retention", "show", "npm")
-    assert "this preview is only accurate on cluster version" in cli.err
-
-    oidc = {"issuer": f"http://{address}", "client-id": "c", "allow-http": True, "groups-claim": "app.roles"}
-    misread = [block("conan:zlib"), block("php:Acme/Lib"), block("deb:tool=1.0"),
-               exemption("lib", "^1.2"), exemption("lib@1.2.3", "*"), exemption("lib", "1.2", repo="far"),
-               Request("PUT", "/roles/team", {"permissions": {"npm/@team/*": ["read"]}}),
-               Request("POST", "/auth-providers", {"type": "oidc", "config": oidc})]
-    assert mixed.not_refused(misread) == []
-    mixed.finish()
-    assert mixed.not_accepted(misread) == []
-    assert statuses() == [{200}, {403}, {200}]
-    assert admin.must("GET", "/repositories/npm/retention")["warnings"] == []
-
-
-@pytest.mark.long
-@EACH_LEADER
-def test_old_keys_hold_on_every_node(make_cluster, leader):
-    paths = {}
-
-    def before(admin):
-        admin.must("PUT", "/repositories/r", {"repo": {"type": "rpm", "storage": "default", "depth": 1}})
-        for name in ("early", "late"):
-            assert admin.repo("PUT", f"/r/el9/{name}-1.0-1.noarch.rpm", small_rpm(name, "1.0")).status < 300
-            paths[name] = "/r/" + admin.must("GET", f"/search?q={name}")["items"][0]["artifact_path"]
-        admin.must(*block("el9/early", format="rpm")[:3])
-
-    def statuses():
-        return [mixed.statuses(path) for path in paths.values()]
-
-    mixed = Mixed(make_cluster, SECOND, leader, before)
-    assert statuses() == [{403}, {200}]
-    assert mixed.not_accepted([block("rpm:el9/late")]) == []
-    assert statuses() == [{403}, {403}]
-    version = {"artifact": "el9/early", "version": "1.0-1"}
-    mixed.admin.must("POST", "/repositories/r/cooldown/unblock", version)
-    assert statuses() == [{200}, {403}]
-    mixed.finish()
-    assert statuses() == [{200}, {403}]
-
-
 @pytest.mark.long
 @EACH_LEADER
 def test_an_import_warns_until_labels_are_kept(make_cluster, leader):
@@ -287,17 +213,3 @@ def test_an_import_warns_until_labels_are_kept(make_cluster, leader):
     assert admin.must("GET", "/search?q=repo:files")["total"] == 1
     assert "imported" not in admin.must("GET", "/repositories/files/artifact?path=a/full")
     admin.must("DELETE", "/repositories/files/packages", {"path": "a"})
-
-
-@pytest.mark.long
-@EACH_LEADER
-def test_reports_count_without_their_labels_until_the_upgrade(make_cluster, leader):
-    release = next(release for release in RELEASES if release.version == "0.5.0")
-    admin = Mixed(make_cluster, release, leader).admin
-    r = ask(admin, "POST", "/threats", {"value": "pkg:npm/a", "risk": 5, "country": "DE", "campaign": "worm"})
-    assert r.status == 201 and "0.6.0" in r.json()["warnings"][0]
-    assert ask(admin, "POST", "/iocs", {"value": "192.0.2.1"}).status == 400
-    assert ask(admin, "GET", "/query/geo").json()["data"]["unlabeledReports"] == 1
-    assert ask(admin, "GET", "/campaigns").json()["data"] == []
-    for path in ("/query/timeseries", "/query/trends", "/query/mitre-heatmap", "/feeds/ip-blocklist"):
-        assert ask(admin, "GET", path).status == 200

@@ -151,7 +151,6 @@ const struct format conda_format = {
     .rules.validate = conda_validate,
     .rules.notation = &conda_notation,
     .rules.package_key = lower_case_key,
-    .rules.package_key_since = V0_3,
     .rules.version_compare = conda_version_compare,
     .error = reply_error_reason,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

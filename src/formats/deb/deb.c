@@ -201,7 +201,6 @@ const struct format deb_format = {
     .rules.searches_stored_indexes = true,
     .rules.notation = &deb_notation,
     .rules.package_key = lower_case_key,
-    .rules.package_key_since = V0_3,
     .rules.whole_indexes = true,
     .component = "deb",
     .rules.version_compare = deb_version_compare,

@@ -333,7 +333,6 @@ const struct format docker_format = {
     .rules.validate = validate_json_format,
     .rules.notation = &docker_notation,
     .rules.package_key = lower_case_key,
-    .rules.package_key_since = V0_3,
     .rules.pattern_subject = PATTERNS_NAME_FOLDERS,
     .rules.pattern_name = image_at,
     .rules.repo_name_valid = oci_name_valid,

@@ -506,7 +506,6 @@ const struct format hexpm_format = {
     .rules.notation = &hexpm_notation,
     .rules.version_valid = semver_valid,
     .rules.package_key = lower_case_key,
-    .rules.package_key_since = V0_3,
     .rules.version_key = semver_key,
     .rules.version_compare = semver_compare,
     .aliases = aliases,

@@ -336,7 +336,6 @@ const struct format php_format = {
     .rules.notation = &php_notation,
     .rules.version_valid = any_version_valid,
     .rules.package_key = lower_case_key,
-    .rules.package_key_since = V0_3,
     .rules.version_key = php_version_normal,
     .rules.version_compare = php_version_compare,
     .aliases = php_aliases,

@@ -136,7 +136,6 @@ const struct format rpm_format = {
     .component = "rpm",
     .rules.stores_names_as_written = true,
     .rules.package_key = rpm_package_key,
-    .rules.package_key_since = V0_3,
     .rules.pattern_key = rpm_pattern,
     .rules.whole_indexes = true,
     .rules.version_compare = rpm_version_compare,

@@ -495,7 +495,6 @@ const struct format terraform_format = {
     .rules.notation = &terraform_notation,
     .rules.version_valid = semver_valid,
     .rules.package_key = lower_case_key,
-    .rules.package_key_since = V0_3,
     .rules.version_key = semver_without_v,
     .rules.version_compare = semver_compare,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

@@ -185,7 +185,7 @@ int policy_blocks_compare(const void *a, const void *b)
     return strcmp(x->key, y->key);
 }
 
-/* Blocks arrive in the order of their stored keys, which differs before migration 35. Refusals follow. */
+/* The blocks of one key arrive together, and refusals follow them. */
 static void blocks_sort(struct policy_view *v)
 {
     for (unsigned i = 1; i < v->block_count; i++)

@@ -9,7 +9,6 @@
 #include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "storage/meta/artifacts/objects.h"
-#include "storage/meta/policy/old_keys.h"
 
 /* --- operations --- */
 
@@ -26,10 +25,8 @@ const char *retired_type(struct txn *t, int64_t repo_id)
 
 static void add(struct txn *t, int64_t repo_id, const char *name)
 {
-    enum err e = sql_do(t, "INSERT INTO retired_name (repo_id, name) VALUES (?, ?) ON CONFLICT DO NOTHING",
-                        "is", repo_id, name);
-
-    check(!e || e == ERR_NOT_IMPLEMENTED); /* the schema is older while a cluster is being upgraded */
+    check(sql_run(t, "INSERT INTO retired_name (repo_id, name) VALUES (?, ?) ON CONFLICT DO NOTHING", repo_id,
+                  name) == OK);
 }
 
 void retired_add(struct txn *t, int64_t repo_id, const char *type, const char *path, const char *name)
@@ -41,7 +38,7 @@ void retired_add(struct txn *t, int64_t repo_id, const char *type, const char *p
         return;
     if (attachment_is_marked(t, repo_id, path))
         return;
-    add(t, repo_id, package_key_to_store(t, type, name));
+    add(t, repo_id, package_key(a, type, name));
     add(t, repo_id, arena_printf(a, "/%.*s/", (int)(slash ? slash - path : (long)strlen(path)), path));
 }
 
@@ -59,18 +56,7 @@ bool retired_forget(struct txn *t, int64_t repo_id)
 
 bool artifact_retired(struct meta_reader *r, int64_t repo_id, const char *package)
 {
-    struct key_reader keys;
-    bool found = false;
-
-    key_reader_for_repo(&keys, r, repo_id);
-    struct sql *q = sql_read(r, keys.old && *package ? NAMES " AND name >= '0'" MAY_BE_OLD_KEY("name")
-                                                     : NAMES " AND name = ?2");
-    sql_bind(q, "is", repo_id, package);
-    while (!found && sql_row(q))
-        found = key_reader_match(&keys, sql_str(q, 0, NULL), package) != NULL;
-    sql_end(q);
-    key_reader_release(&keys);
-    return found;
+    return sql_exists(r, NAMES " AND name = ?2", repo_id, package);
 }
 
 bool artifact_retired_folder(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *folder)
@@ -107,12 +93,9 @@ void artifact_retired_each(struct meta_reader *r, int64_t repo_id,
                            void (*each)(const char *package, void *arg), void *arg)
 {
     struct sql *q = sql_read(r, NAMES " AND name >= '0'");
-    struct key_reader keys;
 
-    key_reader_for_repo(&keys, r, repo_id);
     sql_bind(q, "i", repo_id); /* '0' is the byte after '/', with which folders begin */
     while (sql_row(q))
-        each(key_reader_match(&keys, sql_str(q, 0, NULL), NULL), arg);
+        each(sql_str(q, 0, NULL), arg);
     sql_end(q);
-    key_reader_release(&keys);
 }

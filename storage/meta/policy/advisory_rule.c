@@ -150,8 +150,6 @@ struct advisory_refusals advisory_refusals_of(struct meta_reader *r, struct aren
 const char *advisory_rule_next_used(struct meta_reader *r, struct arena *a, const struct advisory_rule *rule,
                                     const char *after)
 {
-    if (!reader_has(r, "downloaded_version"))
-        return NULL;
     return sql_text(r, a,
                     "SELECT key FROM downloaded_version "
                     "WHERE family = ? AND key > ? AND repo_id = ? ORDER BY key LIMIT 1",
@@ -198,8 +196,6 @@ unsigned waivers_list(struct meta_reader *r, struct arena *a, struct waiver **re
     unsigned count = 0;
 
     *ret = NULL;
-    if (!reader_has(r, "waiver"))
-        return 0;
     struct sql *q = sql_query(r, "SELECT w.id, w.created_ms, w.until_ms, w.advisory, w.reason, w.created_by, "
                                  "r.name FROM waiver w LEFT JOIN repository r ON r.id = w.repo_id "
                                  "WHERE w.repo_id = 0 OR r.id IS NOT NULL ORDER BY w.id DESC");

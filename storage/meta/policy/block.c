@@ -17,7 +17,6 @@
 #include "storage/meta/audit/audit_change.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/policy/campaign.h"
-#include "storage/meta/policy/old_keys.h"
 
 enum { RANGE_MOST = 4000, REASON_MOST = 500, EXEMPT_MOST = 100 };
 #define KEPT_MS (30ll * 24 * 3600 * 1000) /* a block that has ended is listed for so long */
@@ -83,11 +82,6 @@ bool blocks_may_match_upstream(struct meta_reader *r, int64_t repo_id, const cha
         repo_id, package, (int64_t)limit, BLOCK_UPSTREAM);
 }
 
-bool blocks_ready(struct meta_reader *r)
-{
-    return reader_has(r, "block");
-}
-
 #define COLUMNS "id, kind, key, package, versions, reason, exempt, until_ms, created_ms, created_by"
 
 static struct block row_read(struct sql *q, struct arena *a)
@@ -108,8 +102,6 @@ static struct block row_read(struct sql *q, struct arena *a)
 
 void blocks_with_exemptions(struct meta_reader *r, void (*each)(const struct block *b, void *arg), void *arg)
 {
-    if (!blocks_ready(r))
-        return;
     struct sql *q = sql_read(r, "SELECT " COLUMNS " FROM block WHERE " NOT_OF_FEED
                                 " AND length(exempt) > 1 ORDER BY created_ms");
     while (sql_row(q)) {
@@ -122,24 +114,14 @@ void blocks_with_exemptions(struct meta_reader *r, void (*each)(const struct blo
 void blocks_of(struct meta_reader *r, const char *kind, const char *key,
                void (*each)(const struct block *b, void *arg), void *arg)
 {
-    if (!blocks_ready(r))
-        return;
-    const char *text = "SELECT " COLUMNS " FROM block WHERE kind = ?1";
-    struct key_reader keys;
-    key_reader_for_type(&keys, r, kind);
-    if (key && keys.old)
-        text = "SELECT " COLUMNS " FROM block WHERE kind = ?1" MAY_BE_OLD_KEY("key");
-    else if (key)
-        text = "SELECT " COLUMNS " FROM block WHERE kind = ?1 AND key = ?2";
-    struct sql *q = sql_read(r, text);
-    sql_bind(q, key ? "ss" : "s", kind, key);
+    struct sql *q = key ? sql_query(r, "SELECT " COLUMNS " FROM block WHERE kind = ? AND key = ?", kind, key)
+                        : sql_query(r, "SELECT " COLUMNS " FROM block WHERE kind = ?", kind);
+
     while (sql_row(q)) {
         struct block b = row_read(q, NULL);
-        if ((b.key = key_reader_match(&keys, b.key, key)))
-            each(&b, arg);
+        each(&b, arg);
     }
     sql_end(q);
-    key_reader_release(&keys);
 }
 
 void blocks_of_package(struct meta_reader *r, const char *type, const char *key, bool is_third_party,
@@ -199,8 +181,6 @@ void block_list(struct meta_reader *r, struct arena *a, int64_t id, const char *
     *ret = rows;
     *ret_count = 0;
     *ret_total = 0;
-    if (!blocks_ready(r))
-        return;
     sql_snapshot_begin(r);
     struct sql *q = sql_read(r, queries.count);
     sql_bind(q, "iiiss", limit, offset, id, like, search);
@@ -286,39 +266,6 @@ enum err block_subject_read(struct arena *a, const json_t *args, struct block_su
     return digest     ? digest_read(a, digest, ret, why)
            : upstream ? upstream_read(upstream, ret, why)
                       : named_read(a, args, false, ret, why);
-}
-
-/* What 0.2.0 would misread in a block that means `w`, or NULL. */
-static const char *misread_part(struct arena *a, const char *format, struct written literal, struct written w)
-{
-    const struct meta_format *rules = type_rules(format);
-
-    if (strcmp(literal.name, w.name) != 0 || strcmp(literal.versions, w.versions) != 0)
-        return "in this notation";
-    if (rules != package_rules(a, format, w.name))
-        return "on several packages";
-    if (rules->package_key_since && !strstr(w.name, package_key(a, format, w.name)))
-        return "with uppercase letters";
-    bool has_revisions = rules->notation && rules->notation->detail_mark == '-';
-    if (has_revisions && strcmp(w.versions, "*") != 0 && !strchr(w.versions, '-'))
-        return "on versions without a revision";
-    return NULL;
-}
-
-void block_needs(const json_t *args, struct version_need *need)
-{
-    const char *format = json_get_text(args, "format"), *versions = arg_text(args, "versions");
-    struct written literal = { arg_text(args, "package"), versions ? versions : "*" };
-    struct block_subject s = { 0 };
-    const char *part = NULL;
-    struct arena a;
-
-    arena_init(&a);
-    if (type_rules(format) && named_read(&a, args, false, &s, NULL) == OK)
-        part = misread_part(&a, format, literal, (struct written){ s.package, s.versions });
-    if (part)
-        version_need_note(need, V0_3, "a block %s", part);
-    arena_release(&a);
 }
 
 static enum err reason_check(const char *reason, struct why *why)
@@ -443,7 +390,6 @@ enum err op_block_add(struct txn *t, const json_t *args, json_t **ret_result, st
         (e = until_check(t, &until, why)))
         return e;
     ended_blocks_delete(t);
-    block_subject_to_store(t, &s);
     id = same_block(t, &s, NULL);
     bool replaces = id != 0;
     if (!replaces)
@@ -598,8 +544,7 @@ enum err feed_blocks_replace(struct txn *t, const json_t *record, struct block_c
     json_array_foreach (blocks, i, block) {
         if (feed_subject_read(t, block, &subjects[count]) != OK)
             continue;
-        subjects[count].exempt = other_proxies(t, arg_text(block, "format"), arg_text(block, "registry"));
-        block_subject_to_store(t, &subjects[count++]);
+        subjects[count++].exempt = other_proxies(t, arg_text(block, "format"), arg_text(block, "registry"));
     }
     blocks_replace(t, arena_printf(a, FEED "%s", arg_text(record, "id")), reason, subjects, count, changes);
     return OK;

@@ -12,28 +12,26 @@
 
 void campaign_labels_keep(struct txn *t, const struct block_subject *subject)
 {
-    if (txn_has(t, CAMPAIGN_MEMBERS_SCHEMA))
-        check(sql_run(t,
-                      "INSERT INTO kept_campaign_label SELECT * FROM campaign_member" OF_SUBJECT
-                      " ON CONFLICT DO UPDATE SET created_ms = max(created_ms, excluded.created_ms)",
-                      subject->kind, subject->key, subject->versions) == OK);
+    check(sql_run(t,
+                  "INSERT INTO kept_campaign_label SELECT * FROM campaign_member" OF_SUBJECT
+                  " ON CONFLICT DO UPDATE SET created_ms = max(created_ms, excluded.created_ms)",
+                  subject->kind, subject->key, subject->versions) == OK);
 }
 
 void campaign_labels_forget(struct txn *t, const struct block_subject *subject, const char *source)
 {
-    if (txn_has(t, CAMPAIGN_MEMBERS_SCHEMA))
-        check(sql_run(t, "DELETE FROM kept_campaign_label" OF_SUBJECT " AND source = ?", subject->kind,
-                      subject->key, subject->versions, source) == OK);
+    check(sql_run(t, "DELETE FROM kept_campaign_label" OF_SUBJECT " AND source = ?", subject->kind,
+                  subject->key, subject->versions, source) == OK);
 }
 
 /* --- the campaigns of a block --- */
 
-#define LATEST_LABEL "SELECT campaign FROM block WHERE id = ?1 AND campaign NOT NULL"
 /* Feeds and indicators can block the same subject, but the labels belong to the users' block. */
 #define ALL_LABELS                                                                                           \
-    LATEST_LABEL " UNION SELECT k.campaign FROM block CROSS JOIN kept_campaign_label k "                     \
-                 "USING (kind, key, versions) WHERE id = ?1 AND source = 'block' "                           \
-                 "AND NOT instr(ifnull(created_by, ''), ':') ORDER BY 1"
+    "SELECT campaign FROM block WHERE id = ?1 AND campaign NOT NULL "                                        \
+    "UNION SELECT k.campaign FROM block CROSS JOIN kept_campaign_label k "                                   \
+    "USING (kind, key, versions) WHERE id = ?1 AND source = 'block' "                                        \
+    "AND NOT instr(ifnull(created_by, ''), ':') ORDER BY 1"
 
 static json_t *names_read(struct sql *q, struct arena *a, int64_t block_id)
 {
@@ -48,24 +46,17 @@ static json_t *names_read(struct sql *q, struct arena *a, int64_t block_id)
 
 json_t *block_campaigns(struct txn *t, struct arena *a, int64_t block_id)
 {
-    if (!txn_has(t, THREAT_LABELS_SCHEMA))
-        return json_in(a, json_array());
-    const char *text = txn_has(t, CAMPAIGN_MEMBERS_SCHEMA) ? ALL_LABELS : LATEST_LABEL;
-    return names_read(sql_txn(t, text), a, block_id);
+    return names_read(sql_txn(t, ALL_LABELS), a, block_id);
 }
 
 json_t *block_campaigns_read(struct meta_reader *r, struct arena *a, int64_t block_id)
 {
-    if (!reader_has(r, THREAT_LABELS_SCHEMA))
-        return json_in(a, json_array());
-    const char *text = reader_has(r, CAMPAIGN_MEMBERS_SCHEMA) ? ALL_LABELS : LATEST_LABEL;
-    return names_read(sql_read(r, text), a, block_id);
+    return names_read(sql_read(r, ALL_LABELS), a, block_id);
 }
 
 static void block_label_set(struct txn *t, int64_t block_id, const char *name)
 {
-    if (txn_has(t, THREAT_LABELS_SCHEMA))
-        check(sql_run(t, "UPDATE block SET campaign = ? WHERE id = ?", name, block_id) == OK);
+    check(sql_run(t, "UPDATE block SET campaign = ? WHERE id = ?", name, block_id) == OK);
 }
 
 enum err block_campaigns_add(struct txn *t, int64_t block_id, const struct block_subject *subject,

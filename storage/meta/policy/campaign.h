@@ -7,8 +7,6 @@
 
 #include "pantera/meta/policy/block.h"
 
-#define CAMPAIGN_MEMBERS_SCHEMA "kept_campaign_label"
-
 void campaign_labels_keep(struct txn *t, const struct block_subject *subject);
 /* Deletes the copies of one source's labels. The sources are "block", "verdict" and "report". */
 void campaign_labels_forget(struct txn *t, const struct block_subject *subject, const char *source);

@@ -19,7 +19,6 @@
 #include "storage/meta/artifacts/copies.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
-#include "storage/meta/policy/old_keys.h"
 
 #define TOO_YOUNG "TOO_YOUNG"
 #define UNKNOWN_AGE "UNKNOWN_AGE"
@@ -57,32 +56,27 @@ void cooldown_state(struct meta_reader *r, int64_t repo_id, const char *key, con
     sql_end(q);
 }
 
-#define ROWS_UNTIL(until, package)                                                                           \
-    "SELECT version, NULL, decided_ms, " until ", key FROM cooldown_decision WHERE repo_id = ?1 AND "        \
-    "decision = 'allow'" package " UNION ALL "                                                               \
-    "SELECT version, reason, released_ms, until_ms, key FROM cooldown_block WHERE repo_id = ?1" package
-#define ROWS(package) (has_ends ? ROWS_UNTIL("until_ms", package) : ROWS_UNTIL("0", package))
+#define ROWS(package)                                                                                        \
+    "SELECT version, NULL, decided_ms, until_ms, key FROM cooldown_decision WHERE repo_id = ?1" package      \
+    " UNION ALL SELECT version, reason, released_ms, until_ms, key FROM cooldown_block WHERE repo_id = "     \
+    "?1" package
 
 void cooldown_rows(struct meta_reader *r, int64_t repo_id, const char *key,
                    void (*each)(const struct cooldown_row_of *row, void *arg), void *arg)
 {
-    struct key_reader keys;
-    bool has_ends = reader_has(r, "waiver");
+    struct sql *q =
+        *key ? sql_query(r, ROWS(" AND key = ?2"), repo_id, key) : sql_query(r, ROWS(""), repo_id);
+    struct arena a;
 
-    key_reader_for_repo(&keys, r, repo_id);
-    const char *of_package = keys.old ? ROWS(MAY_BE_OLD_KEY("key")) : ROWS(" AND key = ?2");
-    struct sql *q = sql_read(r, *key ? of_package : ROWS(""));
-    sql_bind(q, *key ? "is" : "i", repo_id, key);
+    arena_init(&a);
     while (sql_row(q)) {
-        const char *row_key = key_reader_match(&keys, sql_str(q, 4, NULL), key);
-        if (!row_key)
-            continue;
-        struct cooldown_row_of row = { .version = sql_str(q, 0, NULL),
+        const char *version = sql_str(q, 0, NULL);
+        struct cooldown_row_of row = { .version = version,
                                        .reason = sql_str(q, 1, NULL),
                                        .released_ms = sql_int(q, 2),
                                        .until_ms = sql_int(q, 3) };
         if (!*key)
-            row.version = arena_printf(&keys.arena, "%s %s", row_key, sql_str(q, 0, NULL));
+            row.version = arena_printf(&a, "%s %s", sql_str(q, 4, NULL), version);
         row.allowed = !row.reason;
         row.by_age = row.reason && is_age(row.reason);
         bool has_ended = row.allowed && row.until_ms && row.until_ms <= clock_wall_ms();
@@ -90,20 +84,18 @@ void cooldown_rows(struct meta_reader *r, int64_t repo_id, const char *key,
             each(&row, arg);
     }
     sql_end(q);
-    key_reader_release(&keys);
+    arena_release(&a);
 }
 
-#define RELEASED_WITH(terms, where)                                                                          \
-    "SELECT r.id, r.name, r.type, d.key, d.version, d.decided_ms, d.decided_by, " terms                      \
-    " FROM repository r CROSS JOIN cooldown_decision d ON d.repo_id = r.id WHERE " where                     \
+#define RELEASED(where)                                                                                      \
+    "SELECT r.id, r.name, r.type, d.key, d.version, d.decided_ms, d.decided_by, d.reason, d.until_ms "       \
+    "FROM repository r CROSS JOIN cooldown_decision d ON d.repo_id = r.id WHERE " where                      \
     " ORDER BY d.decided_ms DESC"
-#define RELEASED(terms) (key ? RELEASED_WITH(terms, "d.key = ?") : RELEASED_WITH(terms, "? IS NULL"))
 
 void released_each(struct meta_reader *r, const char *key,
                    void (*each)(const struct released *release, void *arg), void *arg)
 {
-    struct sql *q =
-        sql_read(r, reader_has(r, "waiver") ? RELEASED("d.reason, d.until_ms") : RELEASED("NULL, 0"));
+    struct sql *q = sql_read(r, key ? RELEASED("d.key = ?") : RELEASED("? IS NULL"));
 
     sql_bind(q, "s", key);
     while (sql_row(q)) {
@@ -168,11 +160,6 @@ void cooldown_list(struct meta_reader *r, struct arena *a, const struct cooldown
 
     *ret = rows;
     *ret_count = 0;
-    *ret_total = 0;
-    if (!blocks_ready(r)) { /* for the moment of an upgrade */
-        free(ids);
-        return;
-    }
     sql_snapshot_begin(r);
     struct sql *q =
         sql_read(r, "SELECT (SELECT count(*)" BLOCKS WHERE ") + (SELECT count(*) FROM block k" OF_ALL() ")");
@@ -227,20 +214,20 @@ struct reviewed_block {
 };
 
 /* Gives a block the end and reason that cooldown_rule_judge would give it now, or deletes it if the rule no
- * longer wants it. Its age counts from released_ms. False: the block stays as it is. */
-static bool block_review(struct txn *t, const struct reviewed_block *b, struct cooldown_rule rule)
+ * longer wants it. Its age counts from released_ms. */
+static void block_review(struct txn *t, const struct reviewed_block *b, struct cooldown_rule rule)
 {
     bool is_unknown = strcmp(b->reason, UNKNOWN_AGE) == 0;
 
     if (!is_age(b->reason))
-        return false;
+        return;
     if (!rule.enabled || (is_unknown && rule.unknown == COOLDOWN_ALLOW)) {
         check(!sql_do(t, "DELETE FROM cooldown_block WHERE repo_id = ? AND key = ? AND version = ?", "iss",
                       b->repo_id, b->key, b->version));
-        return true;
+        return;
     }
     if (!is_unknown && b->released_ms <= 0)
-        return false;
+        return;
     /* COOLDOWN_BLOCK has no end: treat every release as later than the freeze. */
     int64_t frozen_ms = is_unknown && rule.unknown == COOLDOWN_BLOCK ? 1 : rule.frozen_ms;
     bool is_frozen = frozen_ms && b->released_ms > frozen_ms;
@@ -249,12 +236,11 @@ static bool block_review(struct txn *t, const struct reviewed_block *b, struct c
     if (is_unknown)
         reason = UNKNOWN_AGE;
     if (until_ms == b->until_ms && strcmp(reason, b->reason) == 0)
-        return false;
+        return;
     check(!sql_do(t,
                   "UPDATE cooldown_block SET until_ms = ?, reason = ? "
                   "WHERE repo_id = ? AND key = ? AND version = ?",
                   "isiss", until_ms, reason, b->repo_id, b->key, b->version));
-    return true;
 }
 
 struct cooldown_rule cooldown_rule_of(struct txn *t, int64_t repo_id)
@@ -272,14 +258,12 @@ struct cooldown_rule cooldown_rule_of(struct txn *t, int64_t repo_id)
 }
 
 /* Reviews the blocks of the repositories from `first_id` to `last_id`, behind the position `after`. Returns
- * {more, after}. `after` is NULL if the caller is a node of 0.4.0, whose steps all begin anew. */
+ * {more, after}. */
 static json_t *blocks_review(struct txn *t, int64_t first_id, int64_t last_id, const json_t *after)
 {
-    enum { VISITS_PER_CHANGE = 16 };
     struct arena *a = txn_arena(t);
     struct reviewed_block b = { .repo_id = 0 };
     struct cooldown_rule rule = { .enabled = false };
-    int64_t visited = 0, changed = 0;
     bool is_spent = false;
     struct sql *q =
         sql_txn(t, "SELECT repo_id, key, version, reason, released_ms, until_ms FROM cooldown_block "
@@ -297,10 +281,8 @@ static json_t *blocks_review(struct txn *t, int64_t first_id, int64_t last_id, c
                                      .reason = sql_str(q, 3, a),
                                      .released_ms = sql_int(q, 4),
                                      .until_ms = sql_int(q, 5) };
-        visited++;
-        changed += block_review(t, &b, rule);
-        /* A step that begins again must change enough blocks to pay for those that it has passed. */
-        is_spent = txn_spent(t) && (after || changed * VISITS_PER_CHANGE >= visited);
+        block_review(t, &b, rule);
+        is_spent = txn_spent(t);
     }
     sql_end(q);
     if (!is_spent)
@@ -342,7 +324,7 @@ enum err op_cooldown_config(struct txn *t, const json_t *args, json_t **ret_resu
 
 json_t *cooldown_review(struct txn *t, int64_t repo_id)
 {
-    return blocks_review(t, repo_id, repo_id, json_in(txn_arena(t), json_object()));
+    return blocks_review(t, repo_id, repo_id, NULL);
 }
 
 enum err op_cooldown_review(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -380,8 +362,8 @@ enum err op_cooldown_block(struct txn *t, const json_t *args, json_t **ret_resul
     sql_end(q);
     if (!type)
         return fail(why, ERR_NOT_FOUND, "the repository no longer exists");
-    key = package_key_to_store(t, type, package);
-    q = sql_txn(t, txn_has(t, "waiver") ? "SELECT until_ms" ONE_DECISION : "SELECT NULL" ONE_DECISION);
+    key = package_key(txn_arena(t), type, package);
+    q = sql_txn(t, "SELECT until_ms" ONE_DECISION);
     sql_bind(q, "iss", repo_id, key, version);
     allowed = sql_row(q) && (sql_null(q, 0) || sql_int(q, 0) > txn_now(t));
     sql_end(q);
@@ -413,11 +395,10 @@ static void allow(struct txn *t, int64_t repo_id, const char *key, const char *v
                   "decided_by) VALUES (?, ?, ?, 'allow', ?, ?) ON CONFLICT (repo_id, key, version) "
                   "DO UPDATE SET decided_ms = excluded.decided_ms, decided_by = excluded.decided_by",
                   "issis", repo_id, key, version, txn_now(t), terms.by));
-    if (txn_has(t, "waiver"))
-        check(!sql_do(t,
-                      "UPDATE cooldown_decision SET reason = ?, until_ms = nullif(?, 0) "
-                      "WHERE repo_id = ? AND key = ? AND version = ?",
-                      "siiss", terms.reason, terms.until_ms, repo_id, key, version));
+    check(!sql_do(t,
+                  "UPDATE cooldown_decision SET reason = ?, until_ms = nullif(?, 0) "
+                  "WHERE repo_id = ? AND key = ? AND version = ?",
+                  "siiss", terms.reason, terms.until_ms, repo_id, key, version));
     check(!sql_do(t, "DELETE FROM cooldown_block WHERE repo_id = ? AND key = ? AND version = ?", "iss",
                   repo_id, key, version));
 }
@@ -427,7 +408,7 @@ static size_t spellings_allow(struct txn *t, int64_t repo_id, const char *type, 
                               struct release_terms terms)
 {
     struct arena *a = txn_arena(t);
-    const char *key = package_key_to_store(t, type, w.name), **found = NULL;
+    const char *key = package_key(a, type, w.name), **found = NULL;
     size_t count = 0;
     struct sql *q = sql_txn(t, "SELECT version FROM cooldown_block WHERE repo_id = ?1 AND key = ?2 UNION "
                                "SELECT version FROM cooldown_decision WHERE repo_id = ?1 AND key = ?2 UNION "
@@ -507,9 +488,9 @@ enum err op_cooldown_unblock(struct txn *t, const json_t *args, json_t **ret_res
     if (spellings_allow(t, id, type, w, terms))
         return OK;
     /* The version is not known yet, so upstream may spell it in either way. */
-    allow(t, id, package_key_to_store(t, type, w.name), w.versions, terms);
+    allow(t, id, package_key(a, type, w.name), w.versions, terms);
     if (version && version_read(a, package_rules(a, type, w.name), version))
-        allow(t, id, package_key_to_store(t, type, w.name), version, terms);
+        allow(t, id, package_key(a, type, w.name), version, terms);
     return OK;
 }
 
@@ -546,7 +527,7 @@ enum err op_cooldown_unrelease(struct txn *t, const json_t *args, json_t **ret_r
     enum err e = decided_read(a, type, args, &w, why);
     if (e != OK)
         return e;
-    const char *key = package_key_to_store(t, type, w.name), *synonym = package_synonym(a, type, key);
+    const char *key = package_key(a, type, w.name), *synonym = package_synonym(a, type, key);
     size_t count = decisions_delete(t, id, type, key, w.versions);
     if (synonym && config_is_third_party(type, repo_settings_get(t, id)))
         count += decisions_delete(t, id, type, synonym, w.versions);
@@ -579,8 +560,7 @@ enum err op_cooldown_unblock_all(struct txn *t, const json_t *args, json_t **ret
 
 bool cooldown_forget(struct txn *t, int64_t repo_id)
 {
-    if (txn_has(t, "waiver"))
-        check(!sql_do(t, "DELETE FROM waiver WHERE repo_id = ?", "i", repo_id));
+    check(!sql_do(t, "DELETE FROM waiver WHERE repo_id = ?", "i", repo_id));
     return sql_repeat(t,
                       "DELETE FROM cooldown_block WHERE (repo_id, key, version) = "
                       "(SELECT repo_id, key, version FROM cooldown_block WHERE repo_id = ?)",

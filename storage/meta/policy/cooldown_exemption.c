@@ -8,7 +8,6 @@
 #include "pantera/meta/policy/notation.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
-#include "storage/meta/policy/old_keys.h"
 
 enum { VERSIONS_MOST = 1000, VERSION_MOST = 255, REASON_MOST = 500, STARS_MOST = 8 };
 
@@ -73,30 +72,6 @@ enum err exemption_usable(struct arena *a, const char *type, const struct cooldo
     return range_read(a, rules, w.versions, &range, why);
 }
 
-static bool is_only_patterns(struct arena *a, const char *type, const struct cooldown_exemption *e)
-{
-    if (strpbrk(e->version, " ,|<>=[(") || strspn(e->version, "^~") || strstr(e->version, ".x"))
-        return false;
-    if (!type) /* npm's scopes begin with '@' */
-        return !strpbrk(e->package + strspn(e->package, "@"), "@ <>=");
-    struct exempted read = exempted_read(a, type, e);
-    if (strcmp(read.key, package_key(a, type, e->package)) != 0)
-        return false;
-    return !read.range || strpbrk(e->version, "*?") || !strpbrk(read.range, "<>|");
-}
-
-void exemption_needs(const json_t *args, struct version_need *need)
-{
-    struct cooldown_exemption e = { .package = arg_text(args, "package"),
-                                    .version = arg_text(args, "version") };
-    struct arena a;
-
-    arena_init(&a);
-    if (e.package && e.version && !is_only_patterns(&a, arg_text(args, "type"), &e))
-        version_need_note(need, V0_3, "an exemption with a range or with NAME@VERSION");
-    arena_release(&a);
-}
-
 bool exemption_names(struct arena *a, const char *type, const struct cooldown_exemption *e, const char *key)
 {
     const char *pattern = exemption_split(a, type, e).name, *stem = package_stem(a, type, key).name;
@@ -130,8 +105,6 @@ void cooldown_exemptions(struct meta_reader *r, struct arena *a, int64_t repo_id
 
     *ret_count = 0;
     *ret = NULL;
-    if (!reader_has(r, "cooldown_exemption"))
-        return;
     q = sql_read(r, repo_id ? COLUMNS "WHERE e.repo_id IN (0, ?) ORDER BY e.id" : COLUMNS "ORDER BY e.id");
     if (repo_id)
         sql_bind(q, "i", repo_id);
@@ -153,24 +126,15 @@ void cooldown_exemptions(struct meta_reader *r, struct arena *a, int64_t repo_id
     *ret_count = n;
 }
 
-#define SEEN "SELECT version, seen_ms, key FROM cooldown_seen WHERE repo_id = ?1"
-
 void cooldown_seen(struct meta_reader *r, int64_t repo_id, const char *key,
                    void (*each)(const char *version, int64_t seen_ms, void *arg), void *arg)
 {
-    struct sql *q;
+    struct sql *q = sql_query(r, "SELECT version, seen_ms FROM cooldown_seen WHERE repo_id = ? AND key = ?",
+                              repo_id, key);
 
-    if (!reader_has(r, "cooldown_exemption"))
-        return;
-    struct key_reader keys;
-    key_reader_for_repo(&keys, r, repo_id);
-    q = sql_read(r, keys.old ? SEEN MAY_BE_OLD_KEY("key") : SEEN " AND key = ?2");
-    sql_bind(q, "is", repo_id, key);
     while (sql_row(q))
-        if (key_reader_match(&keys, sql_str(q, 2, NULL), key))
-            each(sql_str(q, 0, NULL), sql_int(q, 1), arg);
+        each(sql_str(q, 0, NULL), sql_int(q, 1), arg);
     sql_end(q);
-    key_reader_release(&keys);
 }
 
 /* --- operations --- */
@@ -272,7 +236,7 @@ enum err op_cooldown_seen(struct txn *t, const json_t *args, json_t **ret_result
     sql_end(q);
     if (!type)
         return fail(why, ERR_NOT_FOUND, "the repository no longer exists");
-    key = package_key_to_store(t, type, package);
+    key = package_key(txn_arena(t), type, package);
     json_array_foreach ((json_t *)versions, i, version) {
         const char *text = json_string_value(version);
         if (text && *text && strlen(text) <= VERSION_MOST)

@@ -62,15 +62,6 @@ static bool contact_good(const char *text)
     return true;
 }
 
-static void time_blank_replace(json_t *time)
-{
-    const char *text = json_string_value(time);
-    json_t *standard = json_sprintf("%.10sT%s", text, text + strlen("2026-03-22 "));
-
-    json_string_set(time, json_string_value(standard));
-    json_decref(standard);
-}
-
 enum err cooldown_freeze_check(const char *key, const json_t *value, struct why *why)
 {
     const char *text = json_string_value(value);
@@ -80,8 +71,6 @@ enum err cooldown_freeze_check(const char *key, const json_t *value, struct why 
         return fail_input(
             why, key, "'%s' must be null, a date like \"2026-03-22\" or a time like \"2026-03-22T10:00:00Z\"",
             key);
-    if (text && strchr(text, ' ')) /* older nodes need the T */
-        time_blank_replace((json_t *)value);
     return OK;
 }
 

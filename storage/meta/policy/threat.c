@@ -13,7 +13,6 @@
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/policy/campaign.h"
-#include "storage/meta/policy/old_keys.h"
 
 enum { CATEGORY_MOST = 60, DETAILS_MOST = 2000, VALUE_MOST = 2000 };
 #define KEPT_MS (90ll * 24 * 3600 * 1000)
@@ -90,12 +89,6 @@ static bool find(struct sql *q, struct arena *a, const struct block_subject *sub
 enum err indicator_get(struct meta_reader *r, struct arena *a, const struct block_subject *subject,
                        int64_t id, struct indicator *ret)
 {
-    if (subject && meta_reader_schema(r) < V0_3) { /* old_keys.h */
-        struct block_subject as_written = *subject;
-        as_written.key = subject->package;
-        if (find(sql_read(r, BY_SUBJECT), a, &as_written, id, ret))
-            return OK;
-    }
     return find(sql_read(r, subject ? BY_SUBJECT : BY_ID), a, subject, id, ret) ? OK : ERR_NOT_FOUND;
 }
 
@@ -117,7 +110,7 @@ enum err indicator_get(struct meta_reader *r, struct arena *a, const struct bloc
 int64_t indicator_each(struct meta_reader *r, struct arena *a, const struct indicator_query *query,
                        void (*each)(const struct indicator *i, void *arg), void *arg)
 {
-    bool has_blocks = query->blocks_at_ms && reader_has(r, THREAT_LABELS_SCHEMA);
+    bool has_blocks = query->blocks_at_ms != 0;
     const char *text = query->status ? INDICATORS("status = ?1", "") : INDICATORS("true", "");
     struct sql *q = sql_read(r, has_blocks ? INDICATORS("status = ?1", CAMPAIGN_BLOCKS) : text);
     int64_t total = 0;
@@ -253,7 +246,6 @@ static enum err indicator_open(struct txn *t, const json_t *args, struct indicat
         return fail_input(why, "value", "'value' must be one line of at most %d bytes", VALUE_MOST);
     if (category && !category_valid(category))
         return fail_input(why, "category", "'category' must be a lowercase word, such as \"typosquat\"");
-    block_subject_to_store(t, &s);
     campaign_labels_keep(t, &s);
     if (find(sql_txn(t, BY_SUBJECT), txn_arena(t), &s, 0, ret))
         return OK;
@@ -286,7 +278,7 @@ static enum err report_add(struct txn *t, const char *reporter, const json_t *re
         "INSERT INTO threat_report (indicator, reporter, risk, details, created_ms) "
         "VALUES (?1, ?2, ?3, ?4, ?5) ON CONFLICT DO UPDATE SET risk = ?3, details = ?4, created_ms = ?5",
         "isisi", ret->id, reporter, risk, details ? details : "", txn_date(t));
-    if (e || !txn_has(t, THREAT_LABELS_SCHEMA))
+    if (e)
         return e;
     return sql_do(t, "UPDATE threat_report SET labels = ? WHERE indicator = ? AND reporter = ?", "sis",
                   json_text(txn_arena(t), json_incref(labels)), ret->id, reporter);
@@ -319,7 +311,7 @@ static enum err campaign_set(struct txn *t, const struct indicator *i, const cha
 {
     enum err e = campaign_name_read(txn_arena(t), *name ? name : NULL, &name, why);
 
-    if (e || !txn_has(t, THREAT_LABELS_SCHEMA))
+    if (e)
         return e;
     if (!name)
         campaign_labels_forget(t, &i->subject, "verdict");
@@ -361,18 +353,15 @@ enum err op_threat_remove(struct txn *t, const json_t *args, json_t **ret_result
 
 void threat_block_removed(struct txn *t, int64_t block_id)
 {
-    if (txn_has(t, "indicator"))
-        check(!sql_do(t,
-                      "UPDATE indicator SET verdict = 'benign', status = 'cleared' "
-                      "WHERE (kind, key, versions) = (SELECT kind, key, versions FROM block "
-                      "WHERE id = ? AND created_by GLOB '" SOURCE "*')",
-                      "i", block_id));
+    check(!sql_do(t,
+                  "UPDATE indicator SET verdict = 'benign', status = 'cleared' "
+                  "WHERE (kind, key, versions) = (SELECT kind, key, versions FROM block "
+                  "WHERE id = ? AND created_by GLOB '" SOURCE "*')",
+                  "i", block_id));
 }
 
 void threat_reporter_forget(struct txn *t, const char *user)
 {
-    if (txn_has(t, "threat_report"))
-        check(!sql_do(t,
-                      "UPDATE threat_report SET reporter = 'deleted:' || ?, details = '' WHERE reporter = ?",
-                      "is", counter_next(t, "deleted user"), user));
+    check(!sql_do(t, "UPDATE threat_report SET reporter = 'deleted:' || ?, details = '' WHERE reporter = ?",
+                  "is", counter_next(t, "deleted user"), user));
 }

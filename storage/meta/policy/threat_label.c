@@ -96,23 +96,27 @@ enum err threat_labels_read(struct arena *a, const json_t *report, json_t **ret,
 
 #define TYPE "iif(kind IN ('digest', 'upstream', 'ip'), kind, 'package')"
 
+#define UNCLEARED_MEMBERS                                                                                    \
+    "(SELECT * FROM campaign_member m WHERE source = 'block' OR NOT EXISTS (SELECT 1 FROM indicator "        \
+    "WHERE kind = m.kind AND key = m.key AND versions = m.versions AND +status = 'cleared'))"
+
 /* What all counts select from: `given` has the filter's numbers, `ioc` and `report` the rows that pass it,
  * and `mention` has a row for each report, indicator and block that names a campaign. */
-#define TABLES(labels, campaign, members)                                                                    \
+#define TABLES                                                                                               \
     "WITH given AS (SELECT ?1 since_ms, ?5 now_ms, ?6 split_ms, ?7 least_risk), "                            \
-    "open AS NOT MATERIALIZED (SELECT *, " campaign " label FROM indicator WHERE status <> 'cleared' "       \
+    "open AS NOT MATERIALIZED (SELECT *, campaign label FROM indicator WHERE status <> 'cleared' "           \
     "AND (?2 IS NULL OR ?2 = " TYPE ")), "                                                                   \
     "ioc AS NOT MATERIALIZED (SELECT * FROM open WHERE ?3 IS NULL OR ?3 = category), "                       \
     "report AS NOT MATERIALIZED (SELECT kind, key, package, versions, r.risk, first_ms, created_ms, "        \
-    "ifnull(json_extract(" labels ", '$.category'), category) category, " labels " labels "                  \
+    "ifnull(json_extract(labels, '$.category'), category) category, labels "                                 \
     "FROM threat_report r JOIN open ON id = indicator WHERE created_ms >= ?1 "                               \
-    "AND (?3 IS NULL OR ?3 = ifnull(json_extract(" labels ", '$.category'), open.category)) "                \
-    "AND (?4 IS NULL OR ?4 = json_extract(" labels ", '$.campaign'))), "                                     \
+    "AND (?3 IS NULL OR ?3 = ifnull(json_extract(labels, '$.category'), open.category)) "                    \
+    "AND (?4 IS NULL OR ?4 = json_extract(labels, '$.campaign'))), "                                         \
     "mention AS (SELECT * FROM (SELECT json_extract(labels, '$.campaign') name, kind, key, package, "        \
     "versions, first_ms, created_ms last_ms, category, risk, labels FROM report "                            \
     "UNION ALL SELECT label, kind, key, package, versions, first_ms, last_ms, category, NULL, NULL "         \
     "FROM ioc UNION ALL SELECT campaign, kind, key, package, versions, created_ms, created_ms, NULL, "       \
-    "NULL, NULL FROM " members ") WHERE name = ifnull(?4, name)) "
+    "NULL, NULL FROM " UNCLEARED_MEMBERS ") WHERE name = ifnull(?4, name)) "
 
 #define WITHOUT(label) "'" label "', count(*) - count(json_extract(labels, '$." label "'))"
 #define TOTALS                                                                                               \
@@ -152,40 +156,19 @@ enum err threat_labels_read(struct arena *a, const json_t *report, json_t **ret,
     "'versions', versions, 'first_ms', min(first_ms)) FROM mention GROUP BY kind, key, versions "            \
     "ORDER BY min(first_ms), key"
 
-#define NO_BLOCKS "(SELECT *, NULL campaign FROM block WHERE false)"
-#define UNCLEARED_MEMBERS                                                                                    \
-    "(SELECT * FROM campaign_member m WHERE source = 'block' OR NOT EXISTS (SELECT 1 FROM indicator "        \
-    "WHERE kind = m.kind AND key = m.key AND versions = m.versions AND +status = 'cleared'))"
-#define WITH_MEMBERS TABLES("labels", "campaign", UNCLEARED_MEMBERS)
-#define WITH_LABELS TABLES("labels", "campaign", "campaign_block")
-#define WITHOUT_LABELS TABLES("NULL", "NULL", NO_BLOCKS)
-#define STATEMENTS(select)                                                                                   \
-    {                                                                                                        \
-        (WITH_MEMBERS select), (WITH_LABELS select), (WITHOUT_LABELS select)                                 \
-    }
-static const struct {
-    const char *with_members, *with_labels, *without_labels;
-} statements[] = {
-    [THREAT_TOTALS] = STATEMENTS(TOTALS),       [THREAT_COUNTRIES] = STATEMENTS(COUNTRIES),
-    [THREAT_MITRE_IDS] = STATEMENTS(MITRE_IDS), [THREAT_SERIES] = STATEMENTS(SERIES),
-    [THREAT_TRENDS] = STATEMENTS(TRENDS),       [THREAT_ADDRESSES] = STATEMENTS(ADDRESSES),
-    [CAMPAIGN_LIST] = STATEMENTS(CAMPAIGNS),    [CAMPAIGN_MEMBERS] = STATEMENTS(MEMBERS),
+static const char *const statements[] = {
+    [THREAT_TOTALS] = (TABLES TOTALS),       [THREAT_COUNTRIES] = (TABLES COUNTRIES),
+    [THREAT_MITRE_IDS] = (TABLES MITRE_IDS), [THREAT_SERIES] = (TABLES SERIES),
+    [THREAT_TRENDS] = (TABLES TRENDS),       [THREAT_ADDRESSES] = (TABLES ADDRESSES),
+    [CAMPAIGN_LIST] = (TABLES CAMPAIGNS),    [CAMPAIGN_MEMBERS] = (TABLES MEMBERS),
 };
 
 json_t *threat_count(struct meta_reader *r, struct arena *a, enum threat_count what,
                      const struct threat_filter *filter)
 {
     json_t *rows = json_in(a, json_array());
-
-    if (!reader_has(r, "indicator"))
-        return rows;
-    const char *text = statements[what].without_labels;
-    if (reader_has(r, CAMPAIGN_MEMBERS_SCHEMA))
-        text = statements[what].with_members;
-    else if (reader_has(r, THREAT_LABELS_SCHEMA))
-        text = statements[what].with_labels;
-    struct sql *q = sql_query(r, text, filter->since_ms, filter->type, filter->category, filter->campaign,
-                              filter->now_ms, filter->split_ms, filter->least_risk);
+    struct sql *q = sql_query(r, statements[what], filter->since_ms, filter->type, filter->category,
+                              filter->campaign, filter->now_ms, filter->split_ms, filter->least_risk);
     while (sql_row(q))
         json_array_append_new(rows, json_loads(sql_str(q, 0, NULL), 0, NULL));
     sql_end(q);

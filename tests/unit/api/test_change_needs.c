@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The gate finds the mark of each row in the arguments of an operation, and rows with old keys keep their
- * meaning. tests/compat/test_version_marks.py tries the same with older programs. */
+/* The gate finds the mark of each row in the arguments of an operation.
+ * tests/compat/test_version_marks.py tries the same with older programs. */
 #include "unit/storage/fx_meta.h"
 
 #include "pantera/api.h"
 #include "pantera/format.h"
-#include "pantera/meta/artifacts/artifact.h"
-#include "pantera/meta/policy/block.h"
-#include "pantera/meta/policy/cooldown.h"
 
 /* Takes args. */
 static int needed(const char *op, json_t *args)
@@ -108,72 +105,12 @@ static void contents_have_their_marks(void **state)
         { V0_2, "setting.merge", "{'name': 'password', 'patch': {'min_length': 9}}" },
         { V0_2, "setting.merge", "{'name': 'components'}" },
         { V0_1, "setting.put", "{'name': 'upgrade'}" },
-        { V0_2, "block.add", "{'format': 'npm', 'package': 'a', 'versions': '1.0.0'}" },
-        { V0_3, "block.add", "{'format': 'npm', 'package': 'a@1.0.0'}" },
-        { V0_1, "cooldown.exempt", "{'package': '@scope/*', 'version': '1.*'}" },
-        { V0_3, "cooldown.exempt", "{'package': 'a', 'version': '^1'}" },
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         print_message("%s %s\n", cases[i].op, cases[i].args);
         assert_int_equal(needed(cases[i].op, parsed(cases[i].args)), cases[i].since);
     }
-}
-
-/* --- old keys --- */
-
-static void block_count(const struct block *block, void *count)
-{
-    assert_string_equal(block->key, "acme/lib");
-    ++*(int *)count;
-}
-
-static void row_count(const struct cooldown_row_of *row, void *count)
-{
-    ++*(int *)count;
-}
-
-static void seen_count(const char *version, int64_t seen_ms, void *count)
-{
-    ++*(int *)count;
-}
-
-static int rows_found(struct meta_reader *r, const char *key)
-{
-    int count = artifact_retired(r, 2, key);
-
-    blocks_of(r, "php", key, block_count, &count);
-    cooldown_rows(r, 2, key, row_count, &count);
-    cooldown_seen(r, 2, key, seen_count, &count);
-    return count;
-}
-
-static void old_keys_mean_the_same_before_and_after_the_migration(void **state)
-{
-    static const char *const changes[][2] = {
-        { "artifact.delete", "{'repo_id': 2, 'path': 'Acme/Lib/1.0/a.zip'}" },
-        { "block.add", "{'format': 'php', 'package': 'Acme/Lib', 'reason': 'bad'}" },
-        { "cooldown.block", "{'repo_id': 2, 'package': 'Acme/Lib', 'version': '1.0.0', 'reason': 'bad'}" },
-        { "cooldown.unblock", "{'repo': 'php', 'package': 'Acme/Lib', 'version': '2.0.0'}" },
-        { "cooldown.seen", "{'repo_id': 2, 'package': 'Acme/Lib', 'versions': ['3.0.0']}" },
-    };
-    const int count = sizeof changes / sizeof *changes;
-    json_t *put = fx_put_args(2, "Acme/Lib/1.0/a.zip", "default", "blobs/aa/1", 1);
-    struct fx_meta fx;
-
-    fx_meta_open_at(&fx, V0_2);
-    fx_meta_basics(&fx);
-    assert_int_equal(fx_repo(&fx, "php", parsed("{'repo': {'type': 'php', 'storage': 'default'}}")), OK);
-    json_object_set_new(put, "name", json_string("Acme/Lib"));
-    assert_int_equal(fx_reserve(&fx, "a", "default", "blobs/aa/1"), OK);
-    assert_int_equal(fx_run(&fx, "artifact.put", put, NULL), OK);
-    for (int i = 0; i < count; i++)
-        assert_int_equal(fx_run(&fx, changes[i][0], parsed(changes[i][1]), NULL), OK);
-    assert_int_equal(rows_found(fx.reader, "acme/lib"), count);
-    assert_int_equal(rows_found(fx.reader, "me/lib"), 0);
-    fx_meta_migrate(&fx, V0_3);
-    assert_int_equal(rows_found(fx.reader, "acme/lib"), count);
-    fx_meta_close(&fx);
 }
 
 int main(void)
@@ -183,7 +120,6 @@ int main(void)
         cmocka_unit_test(arguments_have_their_marks),
         cmocka_unit_test(keys_of_repositories_have_their_marks),
         cmocka_unit_test(contents_have_their_marks),
-        cmocka_unit_test(old_keys_mean_the_same_before_and_after_the_migration),
     };
 
     meta_set_formats(format_rules);

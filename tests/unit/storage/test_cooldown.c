@@ -3,6 +3,7 @@
 #include "fx_meta.h"
 
 #include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "pantera/meta/policy/cooldown.h"
 
 #define DAY_MS (24ll * 3600 * 1000)
@@ -69,6 +70,20 @@ static json_t *patch(const char *text)
 {
     json_t *value = json_loads(text, 0, NULL);
     return json_pack("{s:o}", "patch", value);
+}
+
+/* Repeats cooldown.config as the API does, and returns the number of steps. */
+static int config_steps(const char *text)
+{
+    json_t *args = json_in(&fx.arena, patch(text));
+
+    for (int steps = 1;; steps++) {
+        json_t *result = NULL;
+        assert_int_equal(fx_run(&fx, "cooldown.config", json_copy(args), &result), OK);
+        if (!json_flag_at(json_in(&fx.arena, result), "more"))
+            return steps;
+        json_object_set(args, "after", json_object_get(result, "after"));
+    }
 }
 
 static struct cooldown_state state_of(int64_t repo, const char *key, const char *version, int64_t now)
@@ -143,17 +158,13 @@ static void a_change_moves_and_releases_blocks_in_steps(void **state)
     }
     assert_int_equal(block(2, "a:b", "9", "MALICIOUS", 1000, FAR), OK);
     assert_int_equal(block(3, "left-pad", "1", "TOO_YOUNG", 1000, FAR), OK);
-    int steps = 1;
     fx.meta->budget.rows = 3; /* one is the configuration */
-    while (more("cooldown.config", patch("{\"enabled\": true, \"minimum_allowed_age\": \"1d\"}")))
-        steps++;
-    assert_in_range(steps, 3, 7); /* as a node of 0.4.0 repeats it: without `after` */
+    assert_in_range(config_steps("{\"enabled\": true, \"minimum_allowed_age\": \"1d\"}"), 2, 7);
     assert_int_equal(state_of(2, "a.b", "1.3", 0).until_ms, 1003 + DAY_MS);
     assert_true(state_of(2, "a.b", "9", 0).until_ms == FAR);
-    while (more("cooldown.config", patch("{\"repo_types\": {\"maven-proxy\": {\"enabled\": false}}}")))
-        ;
-    while (more("cooldown.config", patch("{\"repo_types\": {\"helm-proxy\": {\"enabled\": false}}}")))
-        ; /* every type that fetches from elsewhere can be told apart */
+    config_steps("{\"repo_types\": {\"maven-proxy\": {\"enabled\": false}}}");
+    /* every type that fetches from elsewhere can be told apart */
+    config_steps("{\"repo_types\": {\"helm-proxy\": {\"enabled\": false}}}");
     assert_int_equal(fx_int(&fx, "SELECT count(*) FROM cooldown_block WHERE repo_id = 2"), 1); /* its */
     assert_int_equal(fx_int(&fx, "SELECT count(*) FROM cooldown_block WHERE repo_id = 3"), 1);
 }
@@ -262,8 +273,7 @@ static void a_freeze_holds_what_came_after_it(void **state)
 
 static void settle(const char *config)
 {
-    while (more("cooldown.config", patch(config)))
-        ;
+    config_steps(config);
 }
 
 /* What the rows say is what the rule would say. */

@@ -24,7 +24,6 @@
 #include <jansson.h>
 
 #include "pantera/base/arena.h"
-#include "pantera/base/release.h"
 #include "pantera/meta.h"
 
 /* The kinds of blocks that do not belong to a format (type_family in meta/repositories/format.h). */
@@ -56,8 +55,6 @@ struct block_subject {
 };
 /* Reads it from arguments like those of block.add. The strings belong to `a` or `args`. BAD_REQUEST. */
 enum err block_subject_read(struct arena *a, const json_t *args, struct block_subject *ret, struct why *why);
-/* Notes if 0.2.0, which takes name and range literally, would misread the arguments of block.add. */
-void block_needs(const json_t *args, struct version_need *need);
 
 /* Calls `each` for the blocks of a key; key NULL: for all blocks of a kind. Also for blocks that have
  * ended. Strings are valid until `each` returns. */
@@ -82,8 +79,6 @@ struct block_row {
 void block_list(struct meta_reader *r, struct arena *a, int64_t id, const char *search, bool feeds,
                 int64_t offset, int64_t limit, struct block_row **ret, unsigned *ret_count,
                 int64_t *ret_total);
-/* False while the replica has an older schema. */
-bool blocks_ready(struct meta_reader *r);
 
 /* A quick filter: false if none of the package's newest `limit` files came from a blocked URL. */
 bool blocks_may_match_upstream(struct meta_reader *r, int64_t repo_id, const char *package, unsigned limit);

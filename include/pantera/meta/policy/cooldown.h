@@ -25,7 +25,6 @@
 #define PANTERA_META_COOLDOWN_H
 
 #include "pantera/base/arena.h"
-#include "pantera/base/release.h"
 #include "pantera/meta.h"
 #include "pantera/meta/repositories/format.h"
 
@@ -115,11 +114,8 @@ struct exempted exempted_read(struct arena *a, const char *type, const struct co
 /* BAD_REQUEST: the exemption can have no effect in repositories of this type. */
 enum err exemption_usable(struct arena *a, const char *type, const struct cooldown_exemption *e,
                           struct why *why);
-/* Notes if 0.2.0, which knows only patterns, would misread the arguments of cooldown.exempt. Their member
- * `type` is that of the repository, if the exemption has one. */
-void exemption_needs(const json_t *args, struct version_need *need);
-/* Rewrites the arguments of cooldown.unblock as a plain name and version, which a leader of 0.2.0
- * understands. BAD_REQUEST: they do not name one version. */
+/* Rewrites the arguments of cooldown.unblock as a plain name and version. BAD_REQUEST: they do not name one
+ * version. */
 enum err unblock_make_plain(struct arena *a, const char *type, json_t *args, struct why *why);
 /* True if the exemption is about the package with this key. */
 bool exemption_names(struct arena *a, const char *type, const struct cooldown_exemption *e, const char *key);

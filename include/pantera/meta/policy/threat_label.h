@@ -12,8 +12,6 @@
 #include "pantera/base/arena.h"
 #include "pantera/meta.h"
 
-#define THREAT_LABELS_SCHEMA "campaign_block" /* came with the columns of the labels */
-
 /* A campaign's name as it is stored: in lower case, with hyphens for spaces. NULL stays NULL. BAD_REQUEST. */
 enum err campaign_name_read(struct arena *a, const char *text, const char **ret, struct why *why);
 /* The labels among the members of a report, as they are stored; the arena's. BAD_REQUEST. */

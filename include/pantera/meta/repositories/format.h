@@ -74,9 +74,6 @@ struct meta_format {
     const char *family;
     /* The normal form of a package's name, by which names are compared. NULL: the name itself. */
     const char *(*package_key)(struct arena *a, const char *package);
-    /* The mark of the release that added package_key to a released format, or 0. Until the cluster has that
-     * version, the key of a row is the name as it was written (storage/meta/policy/old_keys.h). */
-    int package_key_since;
     bool has_namesakes; /* several packages can have one key, and only `identify` tells them apart */
     bool stores_names_as_written; /* names with one key can be separate packages of a hosted repository */
     bool searches_stored_indexes; /* A file's path does not tell which index has it (file_want.indexes). */
