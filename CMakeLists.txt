@@ -120,9 +120,10 @@ folder(cli src/cli api formats kubernetes client archive config parse)
 
 # migrations/NNNN_*.sql and the like are embedded as byte strings.
 file(GLOB MIGRATIONS CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/migrations/*.sql)
+file(GLOB STAND_INS CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/migrations/stand_ins/*.sql)
 add_custom_command(OUTPUT ${CMAKE_BINARY_DIR}/migrations.c
   COMMAND ${CMAKE_SOURCE_DIR}/cmake/embed-migrations.sh ${CMAKE_BINARY_DIR}/migrations.c ${MIGRATIONS}
-  DEPENDS ${MIGRATIONS} ${CMAKE_SOURCE_DIR}/cmake/embed-migrations.sh VERBATIM)
+  DEPENDS ${MIGRATIONS} ${STAND_INS} ${CMAKE_SOURCE_DIR}/cmake/embed-migrations.sh VERBATIM)
 target_sources(storage PRIVATE ${CMAKE_BINARY_DIR}/migrations.c)
 file(GLOB SCHEMAS CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/api/schemas/*.json)
 add_custom_command(OUTPUT ${CMAKE_BINARY_DIR}/openapi_sources.c

@@ -3,6 +3,7 @@
 # nobody has taken yet is an empty migration: numbers are given out before the files are written.
 set -eu
 out=$1; shift
+quote() { sed 's/\\/\\\\/g; s/"/\\"/g; s/^/      "/; s/$/\\n"/' "$1"; }
 {
   echo '/* Generated from migrations/ by cmake/embed-migrations.sh. */'
   echo '#include "pantera/meta/migrations.h"'
@@ -15,7 +16,12 @@ out=$1; shift
       printf '    { %s, "reserved", "" },\n' "$last"
     done
     printf '    { %s, "%s",\n' "$number" "$base"
-    sed 's/\\/\\\\/g; s/"/\\"/g; s/^/      "/; s/$/\\n"/' "$file"
+    quote "$file"
+    stand_ins=$(dirname "$file")/stand_ins/$base.sql
+    if [ -e "$stand_ins" ]; then
+      echo '      ,'
+      quote "$stand_ins"
+    fi
     echo '    },'
   done
   echo '};'

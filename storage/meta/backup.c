@@ -43,6 +43,7 @@ struct meta_reader *meta_frozen_open(const char *path)
     if (sqlite3_open_v2(uri, &r->connection.db, SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_URI,
                         NULL))
         connection_die(r->connection.db, "opening a copy of the replica");
+    r->connection.follows_schema = true;
     check(sqlite3_create_function(r->connection.db, "is_its_files", 1, SQLITE_UTF8 | SQLITE_DETERMINISTIC,
                                   NULL, sql_is_its_files, NULL, NULL) == SQLITE_OK);
     arena_release(&a);
@@ -385,6 +386,7 @@ enum err meta_restore(const char *path, const struct restore_order *order, struc
             "the backup has schema %d, but this cluster has schema %d; finish upgrading the cluster first",
             schema, order->cluster_schema);
     if (!e) {
+        stand_ins_renew(&c, schema);
         connection_exec(c.db, "BEGIN IMMEDIATE");
         skip_event_ids(&t, order);
         begin_history(&t);

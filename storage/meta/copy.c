@@ -440,7 +440,8 @@ struct meta_reader *meta_reader_open(const char *dir, struct why *why)
         return NULL;
     }
     connection_exec(r->connection.db, "PRAGMA cache_size = -2048");
-    connection_exec(r->connection.db, "PRAGMA temp_store = MEMORY"); /* for index_alone in search_scan.c */
+    connection_exec(r->connection.db, "PRAGMA temp_store = MEMORY"); /* for stand-ins and search_scan.c */
+    r->connection.follows_schema = true;
     return r;
 }
 

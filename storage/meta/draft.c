@@ -25,7 +25,8 @@ struct copy {
     }
 #define COPY(table) COPY_SOME(table, "")
 
-/* The rows that decide whether a change is accepted. The other tables begin empty. */
+/* The rows that decide whether a change is accepted. The other tables begin empty. A stand-in needs no copy:
+ * it is temporary already, and if it is a view, it reads the copies of its tables. */
 static const struct copy copies[] = {
     COPY("agent"), /* for the warnings about images in use */
     COPY("auth_provider"),
@@ -84,9 +85,10 @@ struct meta_draft *meta_draft_open(const char *dir, bool is_preview, struct why 
         return NULL;
     sql_snapshot_begin(reader);
     int schema = meta_reader_schema(reader);
+    reader->connection.follows_schema = false; /* meta_draft_begin refuses another schema */
     tables_hide(reader);
     for (size_t i = 0; i < sizeof copies / sizeof *copies; i++)
-        if (reader_has(reader, copies[i].table)) /* During an upgrade, the schema can be older. */
+        if (sql_exists(reader, "SELECT 1 FROM main.sqlite_master WHERE name = ?", copies[i].table))
             connection_exec(reader->connection.db, copies[i].statement);
     sql_snapshot_end(reader);
 

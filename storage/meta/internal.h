@@ -22,7 +22,16 @@ struct connection {
     struct sql *statements[STATEMENT_BUCKETS];
     const char *has[SCHEMA_NAMES]; /* names that were found in the schema, by their address */
     struct table *tables;          /* table.c */
+    int schema;                    /* for which stand_in.c has prepared the connection */
+    bool has_stand_ins;
+    bool follows_schema;   /* a reader whose schema can still change */
+    sqlite3_stmt *pin;     /* sql.c: keeps that schema in place while queries are open */
+    unsigned open_queries;
 };
+
+/* The one table that no migration creates. */
+#define CREATE_LOCAL_STATE                                                                                   \
+    "CREATE TABLE IF NOT EXISTS local_state (name TEXT NOT NULL PRIMARY KEY, value) WITHOUT ROWID"
 
 struct txn {
     struct connection *connection;
@@ -95,6 +104,10 @@ const struct migration *migration_find(int number);
 /* The caller has a transaction open. */
 void connection_migrate(struct connection *c, const struct migration *migration);
 
+/* stand_in.c. No query of the connection may be open, and its transaction, if any, must not be rolled back. */
+void stand_ins_renew(struct connection *c, int schema);
+void stand_ins_drop(struct connection *c);
+
 /* copy.c: moves what was committed from the WAL to the main file. The simulation has its own thread. */
 struct checkpointer {
     sqlite3 *db;
@@ -132,7 +145,8 @@ struct recorder *recorder_start(struct connection *c);
 const struct buf *recorder_changeset(struct recorder *r); /* valid until the next call; empty: no change */
 struct recorded {
     size_t rows;
-    size_t bytes; /* the changeset is not larger */
+    size_t bytes;         /* the changeset is not larger */
+    size_t stand_in_rows; /* changes of stand-ins, which no changeset carries */
 };
 struct recorded recorder_totals(const struct recorder *r); /* they include changes that were rolled back */
 void recorder_stop(struct recorder *r);

@@ -157,8 +157,7 @@ struct meta *meta_open(const char *dir)
     wal_watch(&m->connection);
     connection_exec(db, "PRAGMA cache_size = -8192");
     connection_exec(db, "PRAGMA temp_store = MEMORY"); /* else each savepoint writes its pages to a file */
-    connection_exec(db, "CREATE TABLE IF NOT EXISTS local_state "
-                        "(name TEXT NOT NULL PRIMARY KEY, value) WITHOUT ROWID");
+    connection_exec(db, CREATE_LOCAL_STATE);
     m->applied = m->stored_applied = (uint64_t)read_state(db, "applied");
     m->schema = connection_schema(db);
     if (m->schema > meta_schema_known()) /* our statements could damage it */
@@ -167,6 +166,7 @@ struct meta *meta_open(const char *dir)
                   ") supports schemas up to %d. Start the newer version",
                   m->path, m->schema, meta_schema_known());
     read_history(&m->connection, &m->history);
+    stand_ins_renew(&m->connection, m->schema);
     connection_expect_fit(false);
     sqlite3_busy_timeout(db, INT_MAX); /* a long wait is a hanging write, which the cluster handles */
     return m;
@@ -278,6 +278,7 @@ enum err meta_batch_run(struct meta *m, const char *op, json_t *args, int64_t no
     if (m->schema >= AUDIT_SCHEMA)
         audit_begin(&t, op, args, &trace);
     int64_t changes = sqlite3_total_changes64(m->connection.db);
+    size_t stand_in_rows = recorder_totals(m->recorder).stand_in_rows;
     op_begin(m);
     int64_t repo_id = changes_artifacts(&trace) ? arg_int(args, "repo_id", 0) : 0;
     int64_t before = repo_id ? quota_used(&t, repo_id) : 0;
@@ -293,6 +294,10 @@ enum err meta_batch_run(struct meta *m, const char *op, json_t *args, int64_t no
         arrivals_settle(&t, op, args, envelope);
         e = write_budget_check_entry(m, why);
     }
+    if (e == OK && recorder_totals(m->recorder).stand_in_rows != stand_in_rows)
+        e = fail(why, ERR_UNAVAILABLE,
+                 "this change needs cluster version " PANTERA_VERSION
+                 ", so finish the upgrade first: see `pantera cluster status`");
     op_end(m, sqlite3_total_changes64(m->connection.db) != changes, is_kept && !e);
     if (e) {
         json_decref(result);
@@ -418,6 +423,7 @@ static void rewrites_drop_empty(struct connection *c)
 void connection_migrate(struct connection *c, const struct migration *migration)
 {
     tables_forget(c);
+    stand_ins_drop(c);
     connection_exec(c->db, migration->sql);
     if (migration->number > V0_4)
         rewrites_drop_empty(c);
@@ -441,6 +447,7 @@ void meta_apply_migration(struct meta *m, uint64_t index, int number)
         }
         connection_migrate(&m->connection, migration);
         m->schema = number;
+        stand_ins_renew(&m->connection, number);
         if (m->is_new)
             log_debug("storage", "migrating to %s", migration->name);
         else

@@ -43,7 +43,7 @@ struct recorder {
     struct arena arena;
     struct row *first, **tail; /* in the order of their first change */
     struct row **buckets;
-    size_t rows, bytes, bucket_count;
+    size_t rows, bytes, stand_in_rows, bucket_count;
     struct buf changeset;
 };
 
@@ -168,6 +168,8 @@ static void before_change(void *arg, sqlite3 *db, int op, const char *database, 
 {
     struct recorder *r = arg;
 
+    if (strcmp(database, "temp") == 0)
+        r->stand_in_rows++;
     if (!is_replicated(database, table))
         return;
     struct table *t = table_of(r->connection, table);
@@ -183,7 +185,7 @@ static void before_change(void *arg, sqlite3 *db, int op, const char *database, 
 
 struct recorded recorder_totals(const struct recorder *r)
 {
-    return (struct recorded){ .rows = r->rows, .bytes = r->bytes };
+    return (struct recorded){ .rows = r->rows, .bytes = r->bytes, .stand_in_rows = r->stand_in_rows };
 }
 
 /* --- writing the changeset --- */

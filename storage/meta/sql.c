@@ -13,7 +13,7 @@ struct sql {
     struct sql *next; /* in its bucket */
     const char *text;
     sqlite3_stmt *stmt; /* NULL: the schema is older than this binary; no rows */
-    sqlite3 *db;
+    struct connection *connection;
     bool in_use;
 };
 
@@ -33,6 +33,8 @@ void connection_close(struct connection *c)
             free(q);
         }
     tables_forget(c);
+    sqlite3_finalize(c->pin);
+    c->pin = NULL;
     sqlite3_close(c->db);
     c->db = NULL;
 }
@@ -44,7 +46,7 @@ static int compile(struct sql *q)
     int status;
 
     do
-        status = sqlite3_prepare_v3(q->db, q->text, -1, SQLITE_PREPARE_PERSISTENT, &q->stmt, NULL);
+        status = sqlite3_prepare_v3(q->connection->db, q->text, -1, SQLITE_PREPARE_PERSISTENT, &q->stmt, NULL);
     while (status == SQLITE_SCHEMA);
     return status;
 }
@@ -55,7 +57,7 @@ static struct sql *prepare(struct connection *c, const char *text)
     if (!q)
         log_fatal("storage", "out of memory: statement");
     q->text = text;
-    q->db = c->db;
+    q->connection = c;
     int status = compile(q);
     /* Expected before the first migration and while a cluster is being upgraded. */
     if (status == SQLITE_ERROR && connection_schema(c->db) < meta_schema_known())
@@ -67,8 +69,36 @@ static struct sql *prepare(struct connection *c, const char *text)
     return q;
 }
 
+/* Returns the schema, and holds a read transaction until the pin is reset. */
+static int pin_step(struct connection *c)
+{
+    static const char text[] = "SELECT ifnull(max(value), 0) FROM local_state WHERE name = 'schema'";
+
+    if (!c->pin && sqlite3_prepare_v2(c->db, text, -1, &c->pin, NULL) != SQLITE_OK)
+        connection_die(c->db, text);
+    if (sqlite3_step(c->pin) != SQLITE_ROW)
+        connection_die(c->db, text);
+    return sqlite3_column_int(c->pin, 0);
+}
+
+/* The writer can migrate at any moment, and a stand-in would then hide the real table. So the first of the
+ * open queries checks the schema, in a read transaction that lasts until the last one has ended. */
+static void schema_pin(struct connection *c)
+{
+    int schema;
+
+    while ((schema = pin_step(c)) != c->schema) {
+        sqlite3_reset(c->pin);
+        stand_ins_renew(c, schema);
+    }
+    c->follows_schema = schema < meta_schema_known();
+}
+
 static struct sql *find(struct connection *c, const char *text)
 {
+    if (c->open_queries++ == 0 && c->follows_schema)
+        schema_pin(c);
+
     struct sql **bucket = &c->statements[((uintptr_t)text >> 3) % STATEMENT_BUCKETS];
     struct sql *q = *bucket;
     while (q && (q->text != text || q->in_use))
@@ -170,7 +200,7 @@ struct sql *sql_bound(struct sql *q, const struct sql_value *values)
         return q;
     for (; values[count].type != SQL_END; count++)
         if (value_bind(q->stmt, count + 1, &values[count]) != SQLITE_OK)
-            connection_die(q->db, q->text);
+            connection_die(q->connection->db, q->text);
 #ifndef NDEBUG
     if (count != sqlite3_bind_parameter_count(q->stmt))
         log_fatal("storage", "%d values do not match the statement: %s", count, q->text);
@@ -187,6 +217,8 @@ void sql_end(struct sql *q)
         sqlite3_clear_bindings(q->stmt);
     }
     q->in_use = false;
+    if (--q->connection->open_queries == 0)
+        sqlite3_reset(q->connection->pin);
 }
 
 bool sql_row(struct sql *q)
@@ -197,7 +229,7 @@ bool sql_row(struct sql *q)
     if (status == SQLITE_ROW)
         return true;
     if (status != SQLITE_DONE)
-        connection_die(q->db, q->text);
+        connection_die(q->connection->db, q->text);
     return false;
 }
 
@@ -214,7 +246,7 @@ enum err sql_run_values(struct txn *t, const char *text, const struct sql_value 
     if ((status & 0xff) == SQLITE_CONSTRAINT)
         e = ERR_CONFLICT;
     else if (status != SQLITE_DONE && status != SQLITE_ROW)
-        connection_die(q->db, text);
+        connection_die(q->connection->db, text);
     sql_end(q);
     return e;
 }

@@ -17,6 +17,10 @@ enum {
 #undef RELEASE
 };
 
+/* The *floor* is the schema of the previous release, which is the oldest one that this program serves on. It
+ * migrates older data up to the floor first, and refuses peers that do not know the floor. */
+enum { SCHEMA_FLOOR = V0_8 };
+
 /* The oldest release that runs on this schema, such as "0.3.0". NULL: it is newer than this program. */
 const char *release_for_schema(int schema);
 

@@ -8,6 +8,7 @@
 struct migration {
     int number;
     const char *name, *sql;
+    const char *stand_ins; /* its file in migrations/stand_ins, or NULL */
 };
 extern const struct migration migrations[];
 extern const size_t migrations_count;

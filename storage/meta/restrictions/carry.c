@@ -181,6 +181,7 @@ static enum err copies_open(struct txn *t, const char *path, const char *newest_
     check(sqlite3_create_function(db, "stores_signatures", 1, SQLITE_UTF8, NULL, sql_stores_signatures, NULL,
                                   NULL) == SQLITE_OK);
     rights_functions_add(db);
+    stand_ins_renew(t->connection, connection_schema(db));
     return OK;
 }
 

@@ -25,7 +25,7 @@ static const struct {
 
 /* index_alone uses this table. Its columns and options must equal those in migration 0003. */
 #define CREATE_ALONE                                                                                         \
-    "CREATE VIRTUAL TABLE IF NOT EXISTS temp.alone USING fts5 (name, version, path, starts_name, "           \
+    "CREATE VIRTUAL TABLE IF NOT EXISTS temp.local_alone USING fts5 (name, version, path, starts_name, "           \
     "starts_version, repo, content = '', columnsize = 0, tokenize = 'trigram')"
 #define WAITING COLUMNS "artifact a INDEXED BY artifact_by_doc WHERE doc > ? AND doc < ? ORDER BY doc"
 #define NAMES COLUMNS "artifact a INDEXED BY artifact_by_folded_name WHERE doc IS NOT NULL AND (name, doc) "
@@ -213,9 +213,9 @@ static void index_alone(struct meta_reader *r, int64_t doc)
 {
     struct txn t = { .connection = &r->connection };
 
-    check(!sql_do(&t, "INSERT INTO alone (alone) VALUES ('delete-all')", ""));
+    check(!sql_do(&t, "INSERT INTO local_alone (local_alone) VALUES ('delete-all')", ""));
     check(!sql_do(&t,
-                  "INSERT INTO alone (rowid, name, version, path, starts_name, starts_version, repo) "
+                  "INSERT INTO local_alone (rowid, name, version, path, starts_name, starts_version, repo) "
                   "SELECT * FROM local_search_text WHERE doc = ?",
                   "i", doc));
 }
@@ -229,7 +229,7 @@ static bool row_matches(const struct search_source *s, const struct search_row *
         return verdict == SEARCH_YES;
     if (waits)
         index_alone(s->reader, row->doc);
-    struct sql *q = sql_read(s->reader, waits ? MATCHES("alone") "= ?" : statements[s->active].one);
+    struct sql *q = sql_read(s->reader, waits ? MATCHES("local_alone") "= ?" : statements[s->active].one);
     sql_bind(q, "si", s->match.wide, row->doc);
     bool found = sql_row(q);
     sql_end(q);
