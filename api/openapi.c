@@ -55,7 +55,7 @@ static const char *const permissions[PERM_COUNT] = {
     [PERM_RESCUE] = "api_admin_permissions:admin",
     [PERM_MAINTAIN] = "api_admin_permissions:admin",
     [PERM_READER] = "access to at least one repository",
-#define PERM(name, domain, action, since, text) [PERM_##name] = domain ":" action,
+#define PERM(name, domain, action, text) [PERM_##name] = domain ":" action,
 #include "pantera/auth/permissions.def"
 #undef PERM
 };

@@ -48,7 +48,7 @@ static json_t *allowed_upstreams_json(void)
 #define JSON_STORAGE(v) json_string(v)
 #define JSON_LEVEL(v) json_string(v)
 
-#define SETTING(section, key, kind, least, most, standard, since)                                            \
+#define SETTING(section, key, kind, least, most, standard)                                            \
     static json_t *section##_##key(const struct config *c)                                                   \
     {                                                                                                        \
         (void)c;                                                                                             \
@@ -70,11 +70,10 @@ static const struct row {
     int64_t least, most;
     json_t *(*standard)(const struct config *c);
     const char *why;
-    int since;
 } rows[] = {
-#define SETTING(section, key, kind, least, most, standard, since)                                            \
-    { #section, #key, kind, least, most, section##_##key, NULL, since },
-#define FIXED(section, key, json, why) { #section, #key, FIXED, 0, 0, section##_##key, why, 0 },
+#define SETTING(section, key, kind, least, most, standard)                                            \
+    { #section, #key, kind, least, most, section##_##key, NULL },
+#define FIXED(section, key, json, why) { #section, #key, FIXED, 0, 0, section##_##key, why },
 #include "api/settings.def"
 #undef SETTING
 #undef FIXED
@@ -85,13 +84,6 @@ static const struct row {
 static const char *store_of(const char *section)
 {
     return strcmp(section, "jwt") == 0 ? "auth_settings" : section;
-}
-
-void settings_needs(const char *name, const json_t *values, struct version_need *need)
-{
-    for (const struct row *row = rows; row < rows + ROWS; row++)
-        if (strcmp(store_of(row->section), name) == 0 && json_object_get(values, row->key))
-            version_need_note(need, row->since, "the setting '%s.%s'", row->section, row->key);
 }
 
 static const struct row *row_find(const char *section, const char *key)

@@ -11,8 +11,6 @@ enum { RATE_LIMIT_MAX = 10000000 }; /* requests per minute */
 /* The value that an administrator has saved, otherwise the default from the node's configuration. */
 int64_t settings_number(const struct worker *w, const char *section, const char *key);
 const char *settings_text(struct arena *a, const struct worker *w, const char *section, const char *key);
-/* Notes the marks of the keys that are about to be saved in the stored setting `name`. */
-void settings_needs(const char *name, const json_t *values, struct version_need *need);
 
 /* Applies the settings that have changed since the last call on this worker. Cheap if nothing has. */
 void settings_apply(struct worker *w);

@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #include "cluster/internal.h"
+#include "pantera/meta/addition.h"
 #include "pantera/meta/upgrade.h"
 
 enum obstacle_kind { OBSTACLE_OLDER, OBSTACLE_AWAY, OBSTACLE_NODE_HOLD, OBSTACLE_HOLD };
@@ -185,25 +186,19 @@ bool upgrade_pauses_reads(struct cluster *c)
 
 enum err upgrade_refuses(struct cluster *c, const char *op, const json_t *args, struct why *why)
 {
-    struct version_need need = { 0 };
     struct obstacles found;
-    char reason[REASON_BYTES];
-    int schema = c->replica.schema;
+    char feature[ADDITION_TEXT_BYTES], reason[REASON_BYTES];
 
-    if (schema >= meta_schema_known())
+    if (c->replica.schema >= meta_schema_known())
         return OK;
-    if (json_is_true(json_object_get(args, "is_remote"))) /* first, or the error would name the argument */
-        version_need_note(&need, V0_7, "adding a remote member");
-    meta_op_needs(op, args, &need);
-    if (c->options->change_needs)
-        c->options->change_needs(op, args, &need);
-    if (need.schema <= schema || need.schema <= V0_1)
+    const struct addition *addition = addition_find(op, args);
+    if (!addition)
         return OK;
     obstacles_find(c, &found);
     for (unsigned i = 0; i < found.count; i++)
-        if (found.all[i].allows < need.schema)
-            return fail(why, ERR_UNAVAILABLE, "%s needs cluster version %s, but %s", need.feature,
-                        release_for_schema(need.schema), obstacle_text(c, &found.all[i], reason));
+        if (found.all[i].allows < meta_schema_known())
+            return fail(why, ERR_UNAVAILABLE, "%s needs cluster version " PANTERA_VERSION ", but %s",
+                        addition_text(addition, feature), obstacle_text(c, &found.all[i], reason));
     return OK; /* the leader migrates before it runs the next operation */
 }
 

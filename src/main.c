@@ -564,8 +564,7 @@ static enum err start_cluster(struct program *p, struct why *why)
                                  .lease_ms = c->lease_ms,
                                  .lease_renew_ms = c->lease_renew_ms,
                                  .is_remote = c->cluster_remote,
-                                 .upgrade_hold = c->upgrade_hold,
-                                 .change_needs = api_change_needs };
+                                 .upgrade_hold = c->upgrade_hold };
     if (p->recover)
         return cluster_recover(&o, p->replace_keys, why);
     bool was_used = home_is_used(c);

@@ -46,7 +46,7 @@ static void on_signed(struct http_request *req, enum err e, const struct why *wh
     struct flow *f = s->result->flow;
 
     s->result->value = e == OK ? json_string(orders->token) : NULL;
-    if (e != OK || !*s->id) {
+    if (e != OK) {
         signing_end(s, e, why);
         return;
     }
@@ -70,13 +70,11 @@ static void signing_start(struct flow_result *result, const void *order)
     struct flow *f = result->flow;
     struct signing *s = arena_alloc(&f->arena, sizeof *s);
     struct principal project = { .name = flow_printf(f, PROJECT_OWNER "%s", f->project),
-                                 .context = PROVIDER_LOCAL };
+                                 .context = PROVIDER_LOCAL,
+                                 .token_id = s->id, /* The token inherits this id and type. */
+                                 .via = TOKEN_API };
 
-    if (meta_op_available(f->worker->reader, "project.token")) { /* The token inherits this id and type. */
-        random_uuid(s->id);
-        project.token_id = s->id;
-        project.via = TOKEN_API;
-    }
+    random_uuid(s->id);
     s->result = result;
     s->scope = arena_strdup(&f->arena, ((const struct token_order *)order)->scope);
     s->listener.context = f->worker;

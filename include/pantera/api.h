@@ -114,7 +114,5 @@ void api_periodic_start(struct worker *w);
 /* Ends event streams, so that their clients continue on another node. Call it before http_server_drain. */
 void api_worker_drain(struct worker *w);
 void api_init(void); /* builds the routers; call it once, before any worker starts */
-/* For cluster_options.change_needs. Any thread. */
-void api_change_needs(const char *op, const json_t *args, struct version_need *need);
 
 #endif

@@ -34,7 +34,7 @@ enum permission {
     PERM_RESCUE,    /* as PERM_ADMIN, by this node's data, although it may be behind the cluster's */
     PERM_MAINTAIN,  /* PERM_ADMIN, or the maintenance token */
     PERM_READER,    /* a user or anonymous with a right on any repository; handlers hide the others */
-#define PERM(name, domain, action, since, text) PERM_##name,
+#define PERM(name, domain, action, text) PERM_##name,
 #include "pantera/auth/permissions.def"
 #undef PERM
     PERM_COUNT
@@ -286,7 +286,6 @@ const char *roles_hidden(const char *const *roles, unsigned role_count, const ch
 /* Validates the permissions that a client sends for a role, in either accepted form
  * (src/auth/permissions.c). *ret_canonical: a new reference. ERR_BAD_REQUEST names the mistake. */
 enum err role_permissions_parse(const json_t *in, json_t **ret_canonical, struct why *why);
-void role_permissions_needs(const json_t *canonical, struct version_need *need); /* their marks */
 
 /* BAD_REQUEST names all reasons why a new password is refused: fewer than `least` characters,
  * the user name, a well-known password, a pattern. PASSWORD_LEAST applies until the setting

@@ -55,7 +55,6 @@ struct blob_store_options {
  * "accessKeyId":…,"secretAccessKey":…},"ca-file":…,"multipart":{"part-size":…}}, with decrypted
  * secrets. ERR_BAD_REQUEST names an unknown key or a wrong value, and what was expected. */
 enum err blob_store_check(const json_t *config, bool clustered, struct why *why); /* no I/O */
-void blob_store_needs(const json_t *config, struct version_need *need);           /* the marks of its keys */
 /* True if both configurations lead to the same objects. Either may be NULL. */
 bool blob_same_location(const json_t *a, const json_t *b);
 bool blob_wants_libs3(const json_t *config); /* `config` may be NULL */

@@ -40,10 +40,6 @@ struct cluster_options {
     unsigned election_ms, heartbeat_ms, lease_ms, lease_renew_ms; /* 0: 500, 40, 500, 100 */
     bool is_remote;    /* This node is in another region, and joins only without a vote. */
     bool upgrade_hold; /* the schema changes only after the operator has finalized the upgrade */
-    /* Notes the version that the content of a change needs, by the tables of the layers above: keys of
-     * repositories, kinds of jobs and the like. Runs on the cluster thread, only during an
-     * upgrade. Or NULL. */
-    void (*change_needs)(const char *op, const json_t *args, struct version_need *need);
 };
 
 /* Call it first. UNAVAILABLE: the installed libraft is not the version that the program was built for. */

@@ -39,7 +39,6 @@ struct format {
     const char *name;           /* "file" */
     const char *const *aliases; /* for URLs /api/<alias>/<repo>/: "storage"; NULL-terminated */
     unsigned caps;
-    int since; /* a mark of base/releases.def */
     /* How this format's clients send API tokens, besides Basic and Bearer: enum key_form, combined
      * with |. */
     unsigned keys;

@@ -20,8 +20,6 @@ periodic_fn advisories_match;                                           /* advis
 /* True if no job runs in this process. A job ends soon after the node has lost the leadership. Any
  * thread. */
 bool jobs_idle(void);
-/* The version of the cluster that a kind of jobs needs. 0: there is no such kind. Any thread. */
-int job_kind_since(const char *name);
 
 /* The collector of pantera/registry/parts.h. jobs_stop_collecting ends its work at the next step. */
 struct parts_order;

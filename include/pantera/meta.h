@@ -117,16 +117,11 @@ int meta_reader_schema(struct meta_reader *r); /* the version of the cluster (ba
 bool meta_excluded(struct meta_reader *r, int id);
 bool meta_is_remote(struct meta_reader *r, int id); /* The node was admitted with "is_remote". */
 
-/* --- operations: storage/meta/ops.def; `OP(user_put, "user.put", V0_1, 0)` --- */
+/* --- operations: storage/meta/ops.def; `OP(user_put, "user.put", 0)` --- */
 /* An operation runs on the leader, atomically, and reads and writes through `t`. It gets
  * times, random ids and secrets from `t` or its arguments. It must be safe to run it again with
  * the same arguments, because clients retry after an unknown outcome. Borrows `args`. */
 typedef enum err meta_op(struct txn *t, const json_t *args, json_t **ret_result, struct why *why);
-
-/* Notes the version that the operation and its arguments need. Any thread. */
-void meta_op_needs(const char *op, const json_t *args, struct version_need *need);
-/* False: the cluster's version refuses the operation, so work in the background leaves it out. */
-bool meta_op_available(struct meta_reader *r, const char *op);
 
 /* Returns the first of `repos` that no role in `roles` (permissions as JSON text) allows to
  * read, or NULL. Operations use it to check their caller, because storage has the roles, but

@@ -49,7 +49,6 @@ enum { UPSTREAM_REMOTES = 16 }; /* largest number in a repository */
  * because caching is always on. api/repositories/repositories.c calls this for every proxy, so formats need
  * not. */
 enum err upstream_check(const json_t *repo, struct why *why);
-void upstream_needs(const json_t *repo, struct version_need *need); /* the marks of its remotes' keys */
 /* Reads the remotes from a stored configuration (repository_row.config: {"repo": {...}},
  * sealed), in the order in which to ask them. All strings are the arena's. `aad`:
  * repository_aad. */

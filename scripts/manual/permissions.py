@@ -18,5 +18,5 @@ A [role](../guide/roles.md#management-api) can grant these permissions for admin
 
 def pages() -> Pages:
     permissions = rows("include/pantera/auth/permissions.def", "PERM")
-    table = [table_row(f"`{domain}`", f"`{action}`", text) for _, domain, action, _, text in permissions]
+    table = [table_row(f"`{domain}`", f"`{action}`", text) for _, domain, action, text in permissions]
     return page("docs/reference/permissions.md", [HEAD, *table])

@@ -36,7 +36,7 @@ def pages() -> Pages:
     settings = list(rows("api/settings.def", "SETTING"))
     meanings = explanations("settings", (f"{section}.{key}" for section, key, *_ in settings))
     lines = [HEAD]
-    for section, key, kind, _, _, default, _ in settings:
+    for section, key, kind, _, _, default in settings:
         meaning = meanings[f"{section}.{key}"]
         if default.isdigit() or default in ("true", "false"):
             meaning += f" The default is `{default}`."

@@ -75,9 +75,8 @@ unsigned registry_actions_parse(const char *text)
 
 static const struct {
     const char *domain, *action;
-    int since;
 } permissions[PERM_COUNT] = {
-#define PERM(name, domain, action, since, text) [PERM_##name] = { domain, action, since },
+#define PERM(name, domain, action, text) [PERM_##name] = { domain, action },
 #include "pantera/auth/permissions.def"
 #undef PERM
 };
@@ -277,27 +276,4 @@ enum err role_permissions_parse(const json_t *in, json_t **ret_canonical, struct
     }
     *ret_canonical = out;
     return OK;
-}
-
-static void parts_need(const json_t *repositories, struct version_need *need)
-{
-    const char *key;
-    json_t *actions;
-    json_object_foreach ((json_t *)repositories, key, actions)
-        if (strchr(key, '/'))
-            version_need_note(need, V0_3, "a permission on part of a repository");
-}
-
-/* "*" means what each node knows, so it needs no version. */
-void role_permissions_needs(const json_t *canonical, struct version_need *need)
-{
-    const json_t *action;
-    size_t i;
-    for (unsigned p = PERM_READER + 1; p < PERM_COUNT; p++)
-        json_array_foreach (json_object_get(canonical, permissions[p].domain), i, action)
-            if (json_is_string(action) && strcmp(json_string_value(action), permissions[p].action) == 0)
-                version_need_note(need, permissions[p].since, "'%s' in '%s'", permissions[p].action,
-                                  permissions[p].domain);
-    parts_need(canonical, need);
-    parts_need(json_object_get(canonical, "adapter_basic_permissions"), need);
 }

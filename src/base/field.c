@@ -224,14 +224,6 @@ enum err fields_check(const struct fields *table, const json_t *object, struct w
     return e;
 }
 
-void fields_needs(const struct fields *table, const json_t *object, const char *noun,
-                  struct version_need *need)
-{
-    for (const struct field *row = table->rows; row->name; row++)
-        if (json_get_nested(object, row->name) && fields_find(table, row->name) == row)
-            version_need_note(need, row->since, "%s '%s'", noun, row->name);
-}
-
 /* --- filling --- */
 
 static void text_fill(const struct field *row, const json_t *value, const char **member)

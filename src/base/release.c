@@ -22,15 +22,3 @@ const char *release_for_schema(int schema)
             return releases[i].name;
     return NULL;
 }
-
-void version_need_note(struct version_need *need, int since, const char *fmt, ...)
-{
-    va_list args;
-
-    if (since <= need->schema)
-        return;
-    need->schema = since;
-    va_start(args, fmt);
-    vsnprintf(need->feature, sizeof need->feature, fmt, args);
-    va_end(args);
-}

@@ -355,10 +355,6 @@ static void files_queue(struct periodic_run *run)
 
 void contents_read(struct periodic_run *run)
 {
-    if (!meta_op_available(run->worker->reader, "contents.put")) {
-        periodic_skip(run);
-        return;
-    }
     uint64_t generation = gen_get(GEN_REPO, 0);
     if (generation != keeper.repo_generation) /* a restored backup numbers its files differently */
         keeper.cursor = 0;
@@ -373,7 +369,7 @@ void contents_sweep(struct periodic_run *run)
 {
     struct meta_reader *r = run->worker->reader;
 
-    if (meta_op_available(r, "contents.sweep") && contents_sweep_due(r))
+    if (contents_sweep_due(r))
         periodic_propose(run, "contents.sweep", json_object(), periodic_again_if_changed);
     else
         periodic_done(run);

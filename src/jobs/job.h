@@ -28,7 +28,7 @@ struct job {
 /* Every kind of job: JOB(name) declares job_<name>. The result's text is shown as the reason of a
  * failure. */
 typedef enum err job_fn(struct job *j, struct why *why);
-#define JOB(name, since) job_fn job_##name;
+#define JOB(name) job_fn job_##name;
 #include "src/jobs/jobs.def"
 #undef JOB
 

@@ -32,26 +32,17 @@ enum {
 static const struct kind {
     const char *name;
     job_fn *run;
-    int since;
 } kinds[] = {
-#define JOB(name, since) { #name, job_##name, since },
+#define JOB(name) { #name, job_##name },
 #include "src/jobs/jobs.def"
 #undef JOB
-    { "shipping", job_ship, 0 }, /* The shipper gets a thread like a job, but has no row. */
+    { "shipping", job_ship }, /* The shipper gets a thread like a job, but has no row. */
 };
 enum { KINDS = sizeof kinds / sizeof *kinds, SHIPPER = KINDS - 1 };
 
 static struct {
     atomic_bool running[KINDS];
 } jobs;
-
-int job_kind_since(const char *name)
-{
-    for (unsigned i = 0; i < KINDS; i++)
-        if (strcmp(kinds[i].name, name) == 0)
-            return kinds[i].since;
-    return 0;
-}
 
 bool jobs_idle(void)
 {

@@ -170,8 +170,6 @@ enum err repair_give_up(struct repair *r, const char *store, const struct bad_ob
     enum err e = OK;
     char key[96];
 
-    if (!meta_op_available(r->job->worker.reader, "deleted.lose"))
-        return OK;
     snprintf(key, sizeof key, "blobs/%.2s/%s", bad->name, bad->name);
     for (bool more = r->backups != NULL; more && !e;) {
         json_t *result = NULL;

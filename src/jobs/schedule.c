@@ -26,8 +26,7 @@ static void job_order(struct periodic_run *run, const char *kind, bool is_due)
     struct meta_reader *r = run->worker->reader;
     struct job_row active;
 
-    if (is_due && meta_reader_schema(r) >= job_kind_since(kind) &&
-        job_active(r, &run->arena, kind, &active) != OK)
+    if (is_due && job_active(r, &run->arena, kind, &active) != OK)
         periodic_try(run, "job.start", json_pack("{s:s, s:{s:b}}", "kind", kind, "args", "scheduled", true),
                      on_ordered);
     else
@@ -39,8 +38,7 @@ void retention_schedule(struct periodic_run *run)
     struct meta_reader *r = run->worker->reader;
     bool is_day_over = clock_wall_ms() - job_latest(r, "retention") >= DAY_MS;
     /* Collecting unused layers is not urgent, so it leaves the first minute of a leader to other work. */
-    bool has_parts = is_day_over && run->elapsed_ms > 0 && meta_reader_schema(r) >= V0_6 &&
-                     retention_parts_exist(r, clock_wall_ms() - DAY_MS);
+    bool has_parts = is_day_over && run->elapsed_ms > 0 && retention_parts_exist(r, clock_wall_ms() - DAY_MS);
 
     job_order(run, "retention", is_day_over && (has_parts || retention_wanted(r)) && !deletions_held(r));
 }

@@ -304,11 +304,6 @@ static void package_choose(struct periodic_run *run)
 void summaries_read(struct periodic_run *run)
 {
     struct meta_reader *r = run->worker->reader;
-
-    if (!meta_op_available(r, "summary.put")) {
-        periodic_skip(run);
-        return;
-    }
     uint64_t generation = gen_get(GEN_REPO, 0);
     int64_t stored = summaries_cursor(r);
     /* A restored backup numbers its files differently. */

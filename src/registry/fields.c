@@ -62,18 +62,6 @@ enum err repository_check(const json_t *repo, struct why *why)
     return e;
 }
 
-void repository_needs(const json_t *repo, struct version_need *need)
-{
-    struct type_texts room;
-    struct fields table = fields_of(json_get_text(repo, "type"), &room);
-
-    fields_needs(&table, repo, "the key", need);
-    upstream_needs(repo, need);
-    if (json_string_at(repo, "keep_deleted") && repo_settings_read(repo).keep_deleted_ms == 0)
-        version_need_note(need, V0_8, "a 'keep_deleted' of 0");
-    retention_needs(json_object_get(repo, "retention"), need);
-}
-
 void repository_fields(const char *type, void (*each)(const struct field *f, void *arg), void *arg)
 {
     struct type_texts room;
@@ -85,8 +73,6 @@ void repository_fields(const char *type, void (*each)(const struct field *f, voi
         const struct field *own = fields_find(&table, f->name);
         if (own != f && own->help) /* The format describes the key itself. */
             continue;
-        struct field field = *f;
-        field.since = own->since; /* a format can have had a key earlier */
-        each(&field, arg);
+        each(f, arg);
     }
 }

@@ -223,7 +223,7 @@ void owner_record(struct http_request *req, const struct repo_ref *repo, const s
 
     const struct owned_release release = release_of(a, group, file);
     unwritten_owner_note(unwritten_key(a, group->id, &release), member->id);
-    if (write_count >= WRITES_MAX || w->registry->closing || !meta_op_available(w->reader, "owner.record"))
+    if (write_count >= WRITES_MAX || w->registry->closing)
         return;
     json_t *args = json_pack("{s:I, s:s, s:I, s:s, s:s, s:I}", "repo_id", (json_int_t)group->id, "path",
                              file->path, "member_id", (json_int_t)member->id, "package", release.package,

@@ -15,7 +15,6 @@
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/meta/secret.h"
-#include "pantera/registry/cluster_version.h"
 #include "src/registry/index/compose.h"
 #include "src/registry/policy/policy_view.h"
 #include "src/registry/proxy/flight.h"
@@ -371,9 +370,4 @@ enum err store_ref(struct registry *r, const char *name, struct store **ret, str
 out:
     arena_release(&a);
     return e;
-}
-
-bool registry_cluster_has(struct registry *r, int mark)
-{
-    return meta_reader_schema(r->worker->reader) >= mark;
 }

@@ -97,28 +97,19 @@ static enum err armor_check(const char *key, const json_t *value, struct why *wh
 }
 
 static const struct field remote_keys[] = {
-    { "url", FIELD_TEXT, V0_1, .check = address_check },
-    { "username", FIELD_TEXT, V0_1, .check = text_check },
-    { "password", FIELD_TEXT, V0_1, .check = text_check },
-    { "token", FIELD_TEXT, V0_1, .check = text_check },
-    { "cache", FIELD_OBJECT, V0_1, .check = cache_check },
-    { "priority", FIELD_NUMBER, V0_1, .least = -PRIORITY_MOST, .most = PRIORITY_MOST },
-    { "auth_host", FIELD_TEXT, V0_2, .check = host_check },
-    { "refuses_unknown", FIELD_SWITCH, V0_3 },
-    { "aws", FIELD_SWITCH, V0_4 },
-    { "public_key", FIELD_TEXT, V0_6, .check = armor_check },
+    { "url", FIELD_TEXT, .check = address_check },
+    { "username", FIELD_TEXT, .check = text_check },
+    { "password", FIELD_TEXT, .check = text_check },
+    { "token", FIELD_TEXT, .check = text_check },
+    { "cache", FIELD_OBJECT, .check = cache_check },
+    { "priority", FIELD_NUMBER, .least = -PRIORITY_MOST, .most = PRIORITY_MOST },
+    { "auth_host", FIELD_TEXT, .check = host_check },
+    { "refuses_unknown", FIELD_SWITCH },
+    { "aws", FIELD_SWITCH },
+    { "public_key", FIELD_TEXT, .check = armor_check },
     { 0 },
 };
 static const struct fields remote_table = { remote_keys, .owner = "a remote" };
-
-void upstream_needs(const json_t *repo, struct version_need *need)
-{
-    const json_t *remote;
-    size_t i;
-
-    json_array_foreach (json_object_get(repo, "remotes"), i, remote)
-        fields_needs(&remote_table, remote, "the remote key", need);
-}
 
 static enum err remote_check(const json_t *remote, struct why *why)
 {

@@ -13,6 +13,7 @@
 #include "pantera/base/fault.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/log.h"
+#include "pantera/meta/addition.h"
 #include "pantera/meta/periodic.h"
 
 enum {

@@ -78,16 +78,16 @@ static const struct bucket_protocol azure_protocol = {
 /* --- configuration --- */
 
 static const struct field azure_keys[] = {
-    { "type", FIELD_NAME, V0_6, .required = true },
-    { "account", FIELD_NAME, V0_6, .required = true },
-    { "container", FIELD_NAME, V0_6, .required = true },
-    { "endpoint", FIELD_NAME, V0_6 },
-    { "prefix", FIELD_NAME, V0_6 },
-    { "ca-file", FIELD_NAME, V0_6 },
-    { "credentials", FIELD_OBJECT, V0_6 },
-    { "multipart", FIELD_OBJECT, V0_6 },
-    { "http", FIELD_OBJECT, V0_6 },
-    { "redirect", FIELD_OBJECT, V0_6 },
+    { "type", FIELD_NAME, .required = true },
+    { "account", FIELD_NAME, .required = true },
+    { "container", FIELD_NAME, .required = true },
+    { "endpoint", FIELD_NAME },
+    { "prefix", FIELD_NAME },
+    { "ca-file", FIELD_NAME },
+    { "credentials", FIELD_OBJECT },
+    { "multipart", FIELD_OBJECT },
+    { "http", FIELD_OBJECT },
+    { "redirect", FIELD_OBJECT },
     { 0 },
 };
 
@@ -134,11 +134,6 @@ static enum err azure_judge(const json_t *config, bool clustered, struct why *wh
     return e == OK ? bucket_settings_check(config, why) : e;
 }
 
-static void azure_needs(const json_t *config, struct version_need *need)
-{
-    version_need_note(need, V0_6, "the storage type 'azure'");
-}
-
 static enum err azure_open(const struct blob_store_options *o, const json_t *config, struct blob_store **ret,
                            struct why *why)
 {
@@ -158,5 +153,5 @@ static enum err azure_open(const struct blob_store_options *o, const json_t *con
 }
 
 const struct blob_ops blob_azure_ops = {
-    .type = "azure", .judge = azure_judge, .needs = azure_needs, .open = azure_open, BUCKET_OPS
+    .type = "azure", .judge = azure_judge, .open = azure_open, BUCKET_OPS
 };

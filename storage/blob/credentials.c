@@ -632,21 +632,21 @@ void credentials_invalidate(struct credentials *c)
 /* --- configuration --- */
 
 static const struct field basic_keys[] = {
-    { "type", FIELD_NAME, V0_1, .required = true },
-    { "accessKeyId", FIELD_NAME, V0_1, .required = true },
-    { "secretAccessKey", FIELD_NAME, V0_1, .required = true },
-    { "sessionToken", FIELD_NAME, V0_1 },
+    { "type", FIELD_NAME, .required = true },
+    { "accessKeyId", FIELD_NAME, .required = true },
+    { "secretAccessKey", FIELD_NAME, .required = true },
+    { "sessionToken", FIELD_NAME },
     { 0 },
 }, profile_keys[] = {
-    { "type", FIELD_NAME, V0_1, .required = true },
-    { "profile", FIELD_NAME, V0_1, .required = true },
+    { "type", FIELD_NAME, .required = true },
+    { "profile", FIELD_NAME, .required = true },
     { 0 },
 }, shared_keys[] = {
-    { "type", FIELD_NAME, V0_6, .required = true },
-    { "accountKey", FIELD_NAME, V0_6, .required = true },
+    { "type", FIELD_NAME, .required = true },
+    { "accountKey", FIELD_NAME, .required = true },
     { 0 },
 }, plain_keys[] = {
-    { "type", FIELD_NAME, V0_1, .required = true },
+    { "type", FIELD_NAME, .required = true },
     { 0 },
 };
 
@@ -655,18 +655,17 @@ static const struct kind {
     const char *name, *store;
     enum source source;
     const struct field *keys;
-    int since;
     const struct bearer_source *bearer;
 } kinds[] = {
-    { "default", "s3", SOURCE_DEFAULT, plain_keys, V0_1 },
-    { "basic", "s3", SOURCE_BASIC, basic_keys, V0_1 },
-    { "profile", "s3", SOURCE_PROFILE, profile_keys, V0_1 },
-    { "web-identity", "s3", SOURCE_WEB_IDENTITY, plain_keys, V0_1 },
-    { "container", "s3", SOURCE_CONTAINER, plain_keys, V0_3 },
-    { "imds", "s3", SOURCE_IMDS, plain_keys, V0_1 },
-    { "workload-identity", "azure", SOURCE_BEARER, plain_keys, V0_6, &azure_identity },
-    { "shared-key", "azure", SOURCE_BASIC, shared_keys, V0_6 },
-    { "workload-identity", "gcs", SOURCE_BEARER, plain_keys, V0_6, &google_identity },
+    { "default", "s3", SOURCE_DEFAULT, plain_keys },
+    { "basic", "s3", SOURCE_BASIC, basic_keys },
+    { "profile", "s3", SOURCE_PROFILE, profile_keys },
+    { "web-identity", "s3", SOURCE_WEB_IDENTITY, plain_keys },
+    { "container", "s3", SOURCE_CONTAINER, plain_keys },
+    { "imds", "s3", SOURCE_IMDS, plain_keys },
+    { "workload-identity", "azure", SOURCE_BEARER, plain_keys, &azure_identity },
+    { "shared-key", "azure", SOURCE_BASIC, shared_keys },
+    { "workload-identity", "gcs", SOURCE_BEARER, plain_keys, &google_identity },
 };
 
 static const struct kind *kind_of(const json_t *storage)
@@ -718,15 +717,6 @@ enum err credentials_check(const json_t *storage, struct why *why)
     if (e == OK && json_string_at(config, "accountKey"))
         return account_key_check(json_string_at(config, "accountKey"), why);
     return e;
-}
-
-void credentials_needs(const json_t *storage, struct version_need *need)
-{
-    const struct kind *kind = kind_of(storage);
-    if (!kind)
-        return;
-    version_need_note(need, kind->since, "the credentials type '%s'", kind->name);
-    blob_config_needs(json_object_get(storage, "credentials"), kind->keys, need);
 }
 
 static void source_set(struct credentials *c, const json_t *storage)

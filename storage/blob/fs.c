@@ -19,9 +19,9 @@
 enum { PATH_BYTES = 1024 };
 
 static const struct field fs_keys[] = {
-    { "type", FIELD_NAME, V0_1, .required = true },
-    { "path", FIELD_NAME, V0_1, .required = true },
-    { "shared", FIELD_SWITCH, V0_1 },
+    { "type", FIELD_NAME, .required = true },
+    { "path", FIELD_NAME, .required = true },
+    { "shared", FIELD_SWITCH },
     { 0 },
 };
 
@@ -37,11 +37,6 @@ static enum err fs_check(const json_t *config, bool clustered, struct why *why)
                           "storage: in a cluster, type fs requires a folder that every node mounts; confirm "
                           "that with \"shared\": true");
     return OK;
-}
-
-static void fs_needs(const json_t *config, struct version_need *need)
-{
-    blob_config_needs(config, fs_keys, need);
 }
 
 static enum err fs_open(const struct blob_store_options *o, const json_t *config, struct blob_store **ret,
@@ -307,7 +302,6 @@ static enum err fs_presign(struct blob_store *s, const char *key, unsigned secon
 const struct blob_ops blob_fs_ops = {
     .type = "fs",
     .judge = fs_check,
-    .needs = fs_needs,
     .open = fs_open,
     .close = fs_close,
     .room = fs_room,

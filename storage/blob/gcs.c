@@ -30,14 +30,14 @@ static const struct bucket_protocol gcs_protocol = {
 };
 
 static const struct field gcs_keys[] = {
-    { "type", FIELD_NAME, V0_6, .required = true },
-    { "bucket", FIELD_NAME, V0_6, .required = true },
-    { "endpoint", FIELD_NAME, V0_6 },
-    { "prefix", FIELD_NAME, V0_6 },
-    { "ca-file", FIELD_NAME, V0_6 },
-    { "credentials", FIELD_OBJECT, V0_6 },
-    { "multipart", FIELD_OBJECT, V0_6 },
-    { "http", FIELD_OBJECT, V0_6 },
+    { "type", FIELD_NAME, .required = true },
+    { "bucket", FIELD_NAME, .required = true },
+    { "endpoint", FIELD_NAME },
+    { "prefix", FIELD_NAME },
+    { "ca-file", FIELD_NAME },
+    { "credentials", FIELD_OBJECT },
+    { "multipart", FIELD_OBJECT },
+    { "http", FIELD_OBJECT },
     { 0 },
 };
 
@@ -50,11 +50,6 @@ static enum err gcs_judge(const json_t *config, bool clustered, struct why *why)
     if (e == OK)
         e = s3_location_check(config, why);
     return e == OK ? bucket_settings_check(config, why) : e;
-}
-
-static void gcs_needs(const json_t *config, struct version_need *need)
-{
-    version_need_note(need, V0_6, "the storage type 'gcs'");
 }
 
 static enum err gcs_open(const struct blob_store_options *o, const json_t *config, struct blob_store **ret,
@@ -70,5 +65,5 @@ static enum err gcs_open(const struct blob_store_options *o, const json_t *confi
 }
 
 const struct blob_ops blob_gcs_ops = {
-    .type = "gcs", .judge = gcs_judge, .needs = gcs_needs, .open = gcs_open, BUCKET_OPS
+    .type = "gcs", .judge = gcs_judge, .open = gcs_open, BUCKET_OPS
 };

@@ -18,37 +18,37 @@ enum { LINK_SECONDS = 60, LINK_SECONDS_MOST = 3600 };
 /* --- configuration --- */
 
 static const struct field s3_keys[] = {
-    { "type", FIELD_NAME, V0_1, .required = true },
-    { "bucket", FIELD_NAME, V0_1, .required = true },
-    { "region", FIELD_NAME, V0_1 },
-    { "endpoint", FIELD_NAME, V0_1 },
-    { "path-style", FIELD_SWITCH, V0_1 },
-    { "prefix", FIELD_NAME, V0_1 },
-    { "ca-file", FIELD_NAME, V0_1 },
-    { "credentials", FIELD_OBJECT, V0_1 },
-    { "multipart", FIELD_OBJECT, V0_1 },
-    { "http", FIELD_OBJECT, V0_1 },
-    { "encryption", FIELD_OBJECT, V0_3 },
-    { "redirect", FIELD_OBJECT, V0_4 },
-    { "client", FIELD_NAME, V0_6 },
+    { "type", FIELD_NAME, .required = true },
+    { "bucket", FIELD_NAME, .required = true },
+    { "region", FIELD_NAME },
+    { "endpoint", FIELD_NAME },
+    { "path-style", FIELD_SWITCH },
+    { "prefix", FIELD_NAME },
+    { "ca-file", FIELD_NAME },
+    { "credentials", FIELD_OBJECT },
+    { "multipart", FIELD_OBJECT },
+    { "http", FIELD_OBJECT },
+    { "encryption", FIELD_OBJECT },
+    { "redirect", FIELD_OBJECT },
+    { "client", FIELD_NAME },
     { 0 },
 }, redirect_keys[] = {
-    { "min-size", FIELD_NUMBER, V0_4, .required = true },
-    { "seconds", FIELD_NUMBER, V0_4 },
+    { "min-size", FIELD_NUMBER, .required = true },
+    { "seconds", FIELD_NUMBER },
     { 0 },
 }, encryption_keys[] = {
-    { "type", FIELD_NAME, V0_3, .required = true },
-    { "kms-key-id", FIELD_NAME, V0_3 },
-    { "bucket-key", FIELD_SWITCH, V0_3 },
+    { "type", FIELD_NAME, .required = true },
+    { "kms-key-id", FIELD_NAME },
+    { "bucket-key", FIELD_SWITCH },
     { 0 },
 }, multipart_keys[] = {
-    { "part-size", FIELD_NUMBER, V0_1 },
-    { "sign-parts", FIELD_SWITCH, V0_2 },
+    { "part-size", FIELD_NUMBER },
+    { "sign-parts", FIELD_SWITCH },
     { 0 },
 }, http_keys[] = { /* milliseconds */
-    { "connect-timeout", FIELD_NUMBER, V0_1 },
-    { "stall-timeout", FIELD_NUMBER, V0_1 },
-    { "retry-timeout", FIELD_NUMBER, V0_1 },
+    { "connect-timeout", FIELD_NUMBER },
+    { "stall-timeout", FIELD_NUMBER },
+    { "retry-timeout", FIELD_NUMBER },
     { 0 },
 };
 
@@ -200,16 +200,6 @@ static enum err s3_judge(const json_t *config, bool clustered, struct why *why)
     if (e == OK)
         e = check_client(config, why);
     return e == OK ? bucket_settings_check(config, why) : e;
-}
-
-static void s3_needs(const json_t *config, struct version_need *need)
-{
-    blob_config_needs(config, s3_keys, need);
-    blob_config_needs(json_object_get(config, "encryption"), encryption_keys, need);
-    blob_config_needs(json_object_get(config, "multipart"), multipart_keys, need);
-    blob_config_needs(json_object_get(config, "http"), http_keys, need);
-    blob_config_needs(json_object_get(config, "redirect"), redirect_keys, need);
-    credentials_needs(config, need);
 }
 
 /* --- life --- */
@@ -508,5 +498,5 @@ enum err bucket_presign(struct blob_store *store, const char *key, unsigned seco
 }
 
 const struct blob_ops blob_s3_ops = {
-    .type = "s3", .judge = s3_judge, .needs = s3_needs, .open = s3_open, BUCKET_OPS
+    .type = "s3", .judge = s3_judge, .open = s3_open, BUCKET_OPS
 };

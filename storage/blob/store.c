@@ -55,18 +55,6 @@ enum err blob_store_check(const json_t *config, bool clustered, struct why *why)
     return ops ? ops->judge(config, clustered, why) : ERR_BAD_REQUEST;
 }
 
-void blob_config_needs(const json_t *config, const struct field *keys, struct version_need *need)
-{
-    fields_needs(&(struct fields){ keys }, config, "the storage setting", need);
-}
-
-void blob_store_needs(const json_t *config, struct version_need *need)
-{
-    const struct blob_ops *ops = kind_of(config, NULL);
-    if (ops)
-        ops->needs(config, need);
-}
-
 enum err blob_store_open(const struct blob_store_options *o, const json_t *config, struct blob_store **ret,
                          struct why *why)
 {

@@ -14,7 +14,6 @@
 struct blob_ops {
     const char *type;
     enum err (*judge)(const json_t *config, bool clustered, struct why *why);
-    void (*needs)(const json_t *config, struct version_need *need);
     enum err (*open)(const struct blob_store_options *o, const json_t *config, struct blob_store **ret,
                      struct why *why);
     void (*close)(struct blob_store *s);
@@ -83,6 +82,5 @@ extern const struct blob_ops blob_fs_ops, blob_s3_ops, blob_azure_ops, blob_gcs_
 /* `where` is put before the key's name in `why`: "" or "credentials.". The list ends with NULL. */
 enum err blob_config_check(const json_t *config, const char *where, const struct field *keys,
                            struct why *why);
-void blob_config_needs(const json_t *config, const struct field *keys, struct version_need *need);
 
 #endif

@@ -9,7 +9,7 @@
 
 #include "pantera/meta.h"
 
-#define OP(function, name, since, flags) meta_op op_##function;
+#define OP(function, name, flags) meta_op op_##function;
 #include "storage/meta/ops.def"
 #undef OP
 

@@ -337,8 +337,7 @@ static void folder_make(struct deploy *d)
     req->context = d;
     if (!path)
         return;
-    if (*path && reach_shows_folder(req->reach, worker_of(req), repo, path) &&
-        meta_op_available(worker_of(req)->reader, "folder.make"))
+    if (*path && reach_shows_folder(req->reach, worker_of(req), repo, path))
         api_propose(req, "folder.make",
                     json_pack("{s:I, s:s}", "repo_id", (json_int_t)repo->id, "path", path), folder_made);
     else

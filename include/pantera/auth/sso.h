@@ -29,8 +29,6 @@ struct provider {
 /* Checks a configuration that a client sends. Refuses unknown members, wrong types and URLs
  * without https. */
 enum err provider_config_check(const char *type, const json_t *config, struct why *why);
-/* Notes the marks of the type and the keys. type NULL: the provider exists already. */
-void provider_needs(const char *type, const json_t *config, struct version_need *need);
 bool provider_type_known(const char *type);
 /* The names of all roles that a sign-in can give according to `config`: an array, a new
  * reference. */

@@ -38,7 +38,6 @@ enum field_type {
 struct field {
     const char *name; /* "quota"; "cache.negative.ttl" is inside two objects. NULL ends a table. */
     enum field_type type;
-    int since;      /* a mark of base/releases.def */
     unsigned kinds; /* the bits of the kinds of objects that have the key; 0: all */
     bool required;
     const char *formats;  /* that have the key, separated by spaces; NULL: all */
@@ -73,9 +72,6 @@ void fields_understand(struct arena *a, const struct fields *table, json_t *obje
 enum err fields_check(const struct fields *table, const json_t *object, struct why *why);
 /* The usual limits of a FIELD_LIST, for a `check` that only adds to them. */
 enum err field_list_check(const char *key, const json_t *list, struct why *why);
-/* `noun` names the keys in the error, as in "the remote key". */
-void fields_needs(const struct fields *table, const json_t *object, const char *noun,
-                  struct version_need *need);
 /* Reads all rows, whatever they apply to. A key that is missing or unreadable gets its default. If it has
  * none, or is a list, the member keeps its value. */
 void fields_fill(const struct field *rows, const json_t *object, void *ret);

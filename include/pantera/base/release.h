@@ -24,12 +24,4 @@ enum { SCHEMA_FLOOR = V0_8 };
 /* The oldest release that runs on this schema, such as "0.3.0". NULL: it is newer than this program. */
 const char *release_for_schema(int schema);
 
-/* The newest feature that a change uses. Begin with a zeroed one. */
-struct version_need {
-    int schema;
-    char feature[100]; /* for people: "the key 'write_policy'" */
-};
-/* Keeps the feature if it is newer than all that were noted before. */
-void version_need_note(struct version_need *need, int since, const char *fmt, ...) PRINTF_LIKE(3, 4);
-
 #endif

@@ -23,7 +23,6 @@ struct credentials_wait {
 
 /* `storage`: the alias's whole configuration. Without "credentials", its type's default applies. No I/O. */
 enum err credentials_check(const json_t *storage, struct why *why);
-void credentials_needs(const json_t *storage, struct version_need *need);
 struct credentials *credentials_new(struct loop *loop, struct client *client, const json_t *storage,
                                     const char *region);
 void credentials_free(struct credentials *c); /* cancel all waiters first */

@@ -9,8 +9,6 @@ void repository_understand(struct arena *a, json_t *repo); /* see field_understa
 /* BAD_REQUEST: the configuration `repo` has a key that its type does not have, lacks a required one, or has a
  * wrong value. */
 enum err repository_check(const json_t *repo, struct why *why);
-/* Notes the marks of the keys that `repo` has, with those of its remotes and retention rules. */
-void repository_needs(const json_t *repo, struct version_need *need);
 /* Calls `each` for the keys that a repository of this type can have, in the order in which people fill them
  * in. A row without help is not for forms, and can repeat the key of another row. */
 void repository_fields(const char *type, void (*each)(const struct field *f, void *arg), void *arg);

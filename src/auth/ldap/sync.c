@@ -112,7 +112,7 @@ static void pass_end(struct pass *p, enum err e, const struct why *why)
         last_success.due_ms = p->began_ms + interval_ms;
     }
     run->backoff_max_ms = e && interval_ms > RETRY_MAX_MS ? RETRY_MAX_MS : interval_ms;
-    json_t *args = meta_op_available(p->auth->o.reader, "provider.report") ? report_args(p) : NULL;
+    json_t *args = report_args(p);
     if (args && periodic_may_work(run)) {
         periodic_try(run, "provider.report", args, on_reported);
         return;

@@ -18,62 +18,61 @@ enum { OKTA = 1, KEYCLOAK = 2, OIDC = 4, LDAP = 8, OPENID = OKTA | KEYCLOAK | OI
 
 /* ProviderConfig in api/schemas/providers.json has the types and bounds of the FIELD_ANY rows. */
 static const struct field members[] = {
-    { "issuer", FIELD_ANY, V0_1, OKTA | OIDC, .required = true },
-    { "url", FIELD_ANY, V0_1, KEYCLOAK | LDAP, .required = true },
-    { "realm", FIELD_ANY, V0_1, KEYCLOAK, .required = true },
-    { "client-id", FIELD_ANY, V0_1, OPENID, .required = true },
-    { "client-secret", FIELD_ANY, V0_1, OPENID },
-    { "client-password", FIELD_ANY, V0_1, KEYCLOAK },
-    { "redirect-uri", FIELD_ANY, V0_1, OPENID },
-    { "callback-urls", FIELD_ANY, V0_1, OPENID },
-    { "scope", FIELD_ANY, V0_1, OPENID },
-    { "username-claim", FIELD_ANY, V0_1, OPENID },
-    { "groups-claim", FIELD_ANY, V0_1, OPENID },
-    { "allowed-groups", FIELD_ANY, V0_1, ALL },
-    { "group-roles", FIELD_ANY, V0_1, ALL },
-    { "default-role", FIELD_ANY, V0_1, ALL },
-    { "user-domains", FIELD_ANY, V0_1, OPENID },
-    { "password-login", FIELD_ANY, V0_1, OPENID },
-    { "userinfo", FIELD_ANY, V0_3, OPENID },
-    { "reauthenticate-after", FIELD_ANY, V0_7, OPENID },
-    { "scim-account", FIELD_ANY, V0_7, OPENID },
-    { "scim-id-claim", FIELD_ANY, V0_7, OPENID },
-    { "authn-url", FIELD_ANY, V0_1, OKTA },
-    { "allow-http", FIELD_ANY, V0_1, OPENID },
-    { "ca-file", FIELD_ANY, V0_1, ALL },
-    { "start-tls", FIELD_ANY, V0_3, LDAP },
-    { "client-cert-file", FIELD_ANY, V0_3, LDAP },
-    { "client-key-file", FIELD_ANY, V0_3, LDAP },
-    { "bind-dn", FIELD_ANY, V0_3, LDAP },
-    { "bind-password", FIELD_ANY, V0_3, LDAP },
-    { "schema", FIELD_ANY, V0_3, LDAP },
-    { "user-base", FIELD_ANY, V0_3, LDAP, .required = true },
-    { "user-filter", FIELD_ANY, V0_3, LDAP },
-    { "username-attribute", FIELD_ANY, V0_3, LDAP },
-    { "login-attributes", FIELD_ANY, V0_3, LDAP },
-    { "id-attribute", FIELD_ANY, V0_3, LDAP },
-    { "email-attribute", FIELD_ANY, V0_3, LDAP },
-    { "groups-attribute", FIELD_ANY, V0_3, LDAP },
-    { "group-base", FIELD_ANY, V0_3, LDAP },
-    { "group-filter", FIELD_ANY, V0_3, LDAP },
-    { "member-attribute", FIELD_ANY, V0_3, LDAP },
-    { "member-value", FIELD_ANY, V0_3, LDAP },
-    { "nested-groups", FIELD_ANY, V0_3, LDAP },
-    { "timeout-seconds", FIELD_NUMBER, V0_3, LDAP, .least = 1, .most = 60 },
-    { "cache-seconds", FIELD_NUMBER, V0_3, LDAP, .least = 1, .most = 3600 },
-    { "sync-seconds", FIELD_NUMBER, V0_3, LDAP, .least = 1, .most = 86400 },
+    { "issuer", FIELD_ANY, OKTA | OIDC, .required = true },
+    { "url", FIELD_ANY, KEYCLOAK | LDAP, .required = true },
+    { "realm", FIELD_ANY, KEYCLOAK, .required = true },
+    { "client-id", FIELD_ANY, OPENID, .required = true },
+    { "client-secret", FIELD_ANY, OPENID },
+    { "client-password", FIELD_ANY, KEYCLOAK },
+    { "redirect-uri", FIELD_ANY, OPENID },
+    { "callback-urls", FIELD_ANY, OPENID },
+    { "scope", FIELD_ANY, OPENID },
+    { "username-claim", FIELD_ANY, OPENID },
+    { "groups-claim", FIELD_ANY, OPENID },
+    { "allowed-groups", FIELD_ANY, ALL },
+    { "group-roles", FIELD_ANY, ALL },
+    { "default-role", FIELD_ANY, ALL },
+    { "user-domains", FIELD_ANY, OPENID },
+    { "password-login", FIELD_ANY, OPENID },
+    { "userinfo", FIELD_ANY, OPENID },
+    { "reauthenticate-after", FIELD_ANY, OPENID },
+    { "scim-account", FIELD_ANY, OPENID },
+    { "scim-id-claim", FIELD_ANY, OPENID },
+    { "authn-url", FIELD_ANY, OKTA },
+    { "allow-http", FIELD_ANY, OPENID },
+    { "ca-file", FIELD_ANY, ALL },
+    { "start-tls", FIELD_ANY, LDAP },
+    { "client-cert-file", FIELD_ANY, LDAP },
+    { "client-key-file", FIELD_ANY, LDAP },
+    { "bind-dn", FIELD_ANY, LDAP },
+    { "bind-password", FIELD_ANY, LDAP },
+    { "schema", FIELD_ANY, LDAP },
+    { "user-base", FIELD_ANY, LDAP, .required = true },
+    { "user-filter", FIELD_ANY, LDAP },
+    { "username-attribute", FIELD_ANY, LDAP },
+    { "login-attributes", FIELD_ANY, LDAP },
+    { "id-attribute", FIELD_ANY, LDAP },
+    { "email-attribute", FIELD_ANY, LDAP },
+    { "groups-attribute", FIELD_ANY, LDAP },
+    { "group-base", FIELD_ANY, LDAP },
+    { "group-filter", FIELD_ANY, LDAP },
+    { "member-attribute", FIELD_ANY, LDAP },
+    { "member-value", FIELD_ANY, LDAP },
+    { "nested-groups", FIELD_ANY, LDAP },
+    { "timeout-seconds", FIELD_NUMBER, LDAP, .least = 1, .most = 60 },
+    { "cache-seconds", FIELD_NUMBER, LDAP, .least = 1, .most = 3600 },
+    { "sync-seconds", FIELD_NUMBER, LDAP, .least = 1, .most = 86400 },
     { 0 },
 };
 
 static const struct provider_type {
     const char *name;
     unsigned bit;
-    int since;
 } provider_types[] = {
-    { "okta", OKTA, V0_1 },
-    { "keycloak", KEYCLOAK, V0_1 },
-    { "oidc", OIDC, V0_1 },
-    { "ldap", LDAP, V0_3 },
+    { "okta", OKTA },
+    { "keycloak", KEYCLOAK },
+    { "oidc", OIDC },
+    { "ldap", LDAP },
     { 0 },
 };
 
@@ -89,23 +88,6 @@ static const struct provider_type *type_find(const char *type)
 static unsigned type_bit(const char *type)
 {
     return type_find(type)->bit;
-}
-
-/* 0.2.0 takes "realm_access.roles" for one name. It is right if the name is a URL. */
-static void claim_needs(const json_t *config, const char *key, struct version_need *need)
-{
-    const char *claim = json_string_value(json_object_get(config, key));
-    if (claim && strchr(claim, '.') && !strpbrk(claim, ":/"))
-        version_need_note(need, V0_3, "a nested claim in '%s'", key);
-}
-
-void provider_needs(const char *type, const json_t *config, struct version_need *need)
-{
-    if (type)
-        version_need_note(need, type_find(type)->since, "the sign-in provider type '%s'", type);
-    fields_needs(&(struct fields){ members, ALL }, config, "the sign-in provider key", need);
-    claim_needs(config, "username-claim", need);
-    claim_needs(config, "groups-claim", need);
 }
 
 bool provider_type_known(const char *type)

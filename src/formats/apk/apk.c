@@ -83,7 +83,6 @@ static enum err apk_validate(const struct response *r, struct why *why)
 
 const struct format apk_format = {
     .name = "apk",
-    .since = V0_8,
     .clients = &apk_clients,
     .rules.identify = identify_apk,
     .rules.variant = variant_apk,

@@ -450,7 +450,6 @@ const struct format_clients cargo_clients = {
 
 const struct format cargo_format = {
     .name = "cargo",
-    .since = V0_2,
     .clients = &cargo_clients,
     .rules.identify = identify_cargo,
     .rules.variant = variant_single,

@@ -174,7 +174,6 @@ static const char *recipe_pattern(struct arena *a, const char *pattern)
 
 const struct format conan_format = {
     .name = "conan",
-    .since = V0_2,
     .clients = &conan_clients,
     .rules.identify = identify_conan,
     .rules.variant = variant_conan,

@@ -142,7 +142,6 @@ static enum err conda_validate(const struct response *r, struct why *why)
 
 const struct format conda_format = {
     .name = "conda",
-    .since = V0_2,
     .clients = &conda_clients,
     .rules.identify = identify_conda,
     .rules.variant = variant_conda,

@@ -128,7 +128,6 @@ static enum err cran_validate(const struct response *r, struct why *why)
 
 const struct format cran_format = {
     .name = "cran",
-    .since = V0_8,
     .clients = &cran_clients,
     .rules.identify = identify_cran,
     .rules.variant = variant_cran,

@@ -192,7 +192,6 @@ static enum err deb_validate(const struct response *r, struct why *why)
 
 const struct format deb_format = {
     .name = "deb",
-    .since = V0_2,
     .clients = &deb_clients,
     .rules.identify = identify_deb,
     .rules.variant = variant_deb,

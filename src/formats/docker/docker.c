@@ -326,7 +326,6 @@ static const char *image_at(struct arena *a, const char *path)
 
 const struct format docker_format = {
     .name = "docker",
-    .since = V0_1,
     .clients = &docker_clients,
     .rules.identify = identify_docker,
     .rules.model = &docker_model,

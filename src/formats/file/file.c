@@ -198,7 +198,6 @@ const struct format_clients file_clients = {
 
 const struct format file_format = {
     .name = "file",
-    .since = V0_1,
     .clients = &file_clients,
     .rules.identify = identify_file,
     .rules.model = &file_model,

@@ -189,7 +189,6 @@ static void galaxy_handle(struct http_request *req, const struct repo *repo, con
 
 const struct format galaxy_format = {
     .name = "galaxy",
-    .since = V0_8,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .clients = &galaxy_clients,
     .keys = KEY_TOKEN,

@@ -413,7 +413,6 @@ static const struct account_route account_routes[] = {
 
 const struct format gem_format = {
     .name = "gem",
-    .since = V0_2,
     .clients = &gem_clients,
     .rules.identify = identify_gem,
     .rules.variant = variant_gem,

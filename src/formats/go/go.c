@@ -171,7 +171,6 @@ static enum err go_validate(const struct response *r, struct why *why)
 
 const struct format go_format = {
     .name = "go",
-    .since = V0_1,
     .clients = &go_clients,
     .rules.identify = identify_go,
     .rules.variant = variant_go,

@@ -190,7 +190,6 @@ static enum err helm_validate(const struct response *r, struct why *why)
 
 const struct format helm_format = {
     .name = "helm",
-    .since = V0_1,
     .clients = &helm_clients,
     .rules.identify = identify_helm,
     .rules.variant = variant_helm,

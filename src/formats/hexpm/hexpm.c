@@ -496,7 +496,6 @@ const char *variant_hexpm(struct arena *a, const char *path)
 
 const struct format hexpm_format = {
     .name = "hexpm",
-    .since = V0_2,
     .clients = &hexpm_clients,
     .rules.avoids_redirects = true,
     .rules.identify = identify_release,

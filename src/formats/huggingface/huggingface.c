@@ -145,7 +145,6 @@ static const struct account_route account_routes[] = {
 
 const struct format huggingface_format = {
     .name = "huggingface",
-    .since = V0_4,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .clients = &huggingface_clients,
     .rules.conceals_names = true,

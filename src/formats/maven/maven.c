@@ -157,9 +157,9 @@ static int any_version_compare(const char *left, const char *right)
     .rules.has_free_qualifiers = true, .copy = maven_copy
 
 const struct format maven_format = {
-    .name = "maven", .since = V0_1, .clients = &maven_clients, MAVEN_LAYOUT
+    .name = "maven", .clients = &maven_clients, MAVEN_LAYOUT
 };
 /* The name that Gradle's users expect. */
 const struct format gradle_format = {
-    .name = "gradle", .since = V0_1, .clients = &gradle_clients, MAVEN_LAYOUT
+    .name = "gradle", .clients = &gradle_clients, MAVEN_LAYOUT
 };

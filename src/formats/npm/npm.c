@@ -158,7 +158,6 @@ static const struct account_route account_routes[] = {
 
 const struct format npm_format = {
     .name = "npm",
-    .since = V0_1,
     .clients = &npm_clients,
     .rules.identify = identify_npm,
     .rules.variant = variant_single,

@@ -275,7 +275,6 @@ static enum err nuget_validate(const struct response *r, struct why *why)
 
 const struct format nuget_format = {
     .name = "nuget",
-    .since = V0_2,
     .clients = &nuget_clients,
     .rules.identify = identify_nuget,
     .rules.variant = variant_nuget,

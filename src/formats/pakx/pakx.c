@@ -685,7 +685,6 @@ const struct format_clients pakx_clients = {
 
 const struct format pakx_format = {
     .name = "pakx",
-    .since = V0_2,
     .clients = &pakx_clients,
     .rules.identify = identify_release,
     .rules.variant = variant_single,

@@ -327,7 +327,6 @@ static enum err php_validate(const struct response *r, struct why *why)
 
 const struct format php_format = {
     .name = "php",
-    .since = V0_2,
     .clients = &php_clients,
     .rules.identify = identify_php,
     .rules.variant = variant_php,

@@ -249,7 +249,6 @@ static void pub_handle(struct http_request *req, const struct repo *repo, const 
 
 const struct format pub_format = {
     .name = "pub",
-    .since = V0_8,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .clients = &pub_clients,
     .rules.identify = identify_release,

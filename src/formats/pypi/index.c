@@ -8,7 +8,6 @@
 #include "pantera/base/text.h"
 #include "pantera/packages/undated.h"
 #include "pantera/registry/admit.h"
-#include "pantera/registry/cluster_version.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/stage.h"
 #include "src/formats/common/validate.h"
@@ -19,8 +18,6 @@
 
 #define ACCEPT                                                                                               \
     "application/vnd.pypi.simple.v1+json, application/vnd.pypi.simple.v1+html;q=0.2, text/html;q=0.1"
-
-#define KEEPS_PATHS "paths " /* before a variant: page_request.keeps_paths */
 
 /* --- the page --- */
 
@@ -88,11 +85,9 @@ static int64_t date_found(const void *member, const struct page_entry *entry)
 static enum err compose(const struct document_request *q, const struct document_source *sources,
                         unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
 {
-    bool keeps_paths = strncmp(q->variant, KEEPS_PATHS, strlen(KEEPS_PATHS)) == 0;
     struct page_request request = { .base = q->base,
                                     .project = q->package,
-                                    .variant = q->variant + (keeps_paths ? strlen(KEEPS_PATHS) : 0),
-                                    .keeps_paths = keeps_paths,
+                                    .variant = q->variant,
                                     .arena = q->arena };
     struct page_source *pages = arena_alloc(q->arena, (count + 1) * sizeof *pages);
     struct member *members = arena_alloc(q->arena, (count + 1) * sizeof *members);
@@ -208,8 +203,6 @@ void pypi_page(struct http_request *req, const struct repo *repo, const char *pr
                         "unsupported Accept header; this index supports only HTML and JSON (Simple API v1)");
         return;
     }
-    if (registry_cluster_has(worker_of(req)->registry, V0_8)) /* Older nodes cannot serve those paths. */
-        variant = arena_printf(&req->arena, KEEPS_PATHS "%s", variant);
     document_of(&req->arena, project, variant, &d);
     registry_document(req, repo, &d, reply_fail);
 }

@@ -243,7 +243,7 @@ static const char *path_of(struct join *j, const struct page_file *file, const c
 {
     struct arena *a = &j->scratch;
     const char *name = percent_encode(a, file->name, false);
-    const char *folders = j->q->keeps_paths && !j->source->ours ? page_file_folders(a, file) : NULL;
+    const char *folders = j->source->ours ? NULL : page_file_folders(a, file);
 
     if (folders && strcmp(version, "unknown") != 0 && pypi_file_tells_project(a, file->name, j->q->project))
         return arena_printf(a, "packages/%s%s", folders, name);

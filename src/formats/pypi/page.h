@@ -91,7 +91,6 @@ struct page_source {
 struct page_request {
     const char *base;              /* URL of the repository */
     const char *project, *variant; /* variant: as for page_write_*, or "legacy", "legacy <version>" */
-    bool keeps_paths;              /* files of upstreams are linked below "packages/" (page_file_folders) */
     struct arena *arena;
 };
 /* NOT_FOUND: no sources. */

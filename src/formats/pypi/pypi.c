@@ -244,7 +244,6 @@ static const char *normal_version(struct arena *a, const char *version)
 
 const struct format pypi_format = {
     .name = "pypi",
-    .since = V0_1,
     .clients = &pypi_clients,
     .rules.identify = identify_pypi,
     .rules.variant = variant_pypi,

@@ -125,7 +125,6 @@ static enum err rpm_validate(const struct response *r, struct why *why)
 
 const struct format rpm_format = {
     .name = "rpm",
-    .since = V0_2,
     .clients = &rpm_clients,
     .rules.identify = identify_rpm,
     .rules.variant = variant_rpm,

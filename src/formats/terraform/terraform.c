@@ -486,7 +486,6 @@ static enum err terraform_validate(const struct response *r, struct why *why)
 
 const struct format terraform_format = {
     .name = "terraform",
-    .since = V0_2,
     .clients = &terraform_clients,
     .rules.identify = identify_release,
     .rules.variant = variant_terraform,

@@ -130,7 +130,7 @@ void registry_target_served(struct http_request *req, const struct repo *repo, c
 {
     struct worker *w = worker_of(req);
 
-    if (req->explanation || w->registry->closing || !meta_op_available(w->reader, "manifest.served"))
+    if (req->explanation || w->registry->closing)
         return;
     for (const struct repo **member = registry_members(w->registry, &req->arena, repo, REPO_PROXY); *member;
          member++) {

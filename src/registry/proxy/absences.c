@@ -54,8 +54,7 @@ void absence_remember(const struct worker *w, const struct repo *proxy, const ch
     struct absence stored = absence_recall(w, proxy, path);
     size_t length = strlen(path);
 
-    if (!proxy->settings->negative_cache || !meta_op_available(w->reader, "absence.note") ||
-        !utf8_valid(path, length))
+    if (!proxy->settings->negative_cache || !utf8_valid(path, length))
         return;
     if (stored.status == status && llabs(checked_ms - stored.checked_ms) < REWRITE_AFTER_MS)
         return;

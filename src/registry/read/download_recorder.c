@@ -300,7 +300,7 @@ static bool report_propose(void)
 
     if (recorder.is_proposing)
         return true;
-    if (!cluster_current(w->cluster) || !meta_op_available(w->reader, "download.record"))
+    if (!cluster_current(w->cluster))
         return false;
     if (!recorder.report)
         recorder.report = report_new(clock_mono_ms());
@@ -349,11 +349,8 @@ static void on_reported(struct proposal *p)
  * possible. */
 static void on_tick(uv_timer_t *timer)
 {
-    if (cluster_current(recorder.worker->cluster)) {
+    if (cluster_current(recorder.worker->cluster))
         uv_timer_set_repeat(timer, TICK_MS);
-        if (!meta_op_available(recorder.worker->reader, "download.record"))
-            recorder.is_announcing = false;
-    }
     report_propose();
 }
 

@@ -19,7 +19,7 @@ struct parking {
 /* A folder needs no parking, because it keeps a reserve for indexes. */
 struct parking *parking_new(struct stage *s, const void *data, size_t size)
 {
-    if (!s->store || !blob_is_bucket(s->store->blobs) || !meta_op_available(s->worker->reader, "object.park"))
+    if (!s->store || !blob_is_bucket(s->store->blobs))
         return NULL;
     struct parking *p = malloc(sizeof *p + size);
     check(p != NULL);

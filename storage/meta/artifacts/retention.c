@@ -82,26 +82,20 @@ static enum err folders_check(const char *key, const json_t *folders, struct why
 
 #define IN_RULE(member) .place = FIELD_PLACE(struct retention_rule, member)
 static const struct field rule_keys[] = {
-    { "match", FIELD_TEXT, V0_2, IN_RULE(match), .check = match_check },
-    { "older_than", FIELD_DURATION, V0_2, IN_RULE(older_ms), .least = 1, .most = 36500 * DAY_MS },
-    { "unused_for", FIELD_DURATION, V0_2, IN_RULE(unused_ms), .least = 1, .most = UNUSED_DAYS_MOST * DAY_MS },
-    { "keep_versions", FIELD_NUMBER, V0_2, IN_RULE(keep_versions), .least = 1, .most = INT32_MAX },
-    { "prerelease", FIELD_SWITCH, V0_6 },
-    { "except", FIELD_ANY, V0_6, IN_RULE(except), .check = except_check },
-    { "packages", FIELD_LIST, V0_7, IN_RULE(packages), .check = packages_check },
-    { "versions", FIELD_LIST, V0_7, IN_RULE(versions), .check = versions_check },
-    { "protect", FIELD_SWITCH, V0_8, IN_RULE(protects) },
-    { "untagged", FIELD_SWITCH, V0_8 },
-    { "folders", FIELD_TEXT, V0_8, IN_RULE(folders), .check = folders_check },
+    { "match", FIELD_TEXT, IN_RULE(match), .check = match_check },
+    { "older_than", FIELD_DURATION, IN_RULE(older_ms), .least = 1, .most = 36500 * DAY_MS },
+    { "unused_for", FIELD_DURATION, IN_RULE(unused_ms), .least = 1, .most = UNUSED_DAYS_MOST * DAY_MS },
+    { "keep_versions", FIELD_NUMBER, IN_RULE(keep_versions), .least = 1, .most = INT32_MAX },
+    { "prerelease", FIELD_SWITCH },
+    { "except", FIELD_ANY, IN_RULE(except), .check = except_check },
+    { "packages", FIELD_LIST, IN_RULE(packages), .check = packages_check },
+    { "versions", FIELD_LIST, IN_RULE(versions), .check = versions_check },
+    { "protect", FIELD_SWITCH, IN_RULE(protects) },
+    { "untagged", FIELD_SWITCH },
+    { "folders", FIELD_TEXT, IN_RULE(folders), .check = folders_check },
     { 0 },
 };
 static const struct fields rule_table = { rule_keys };
-
-void retention_needs(const json_t *rules, struct version_need *need)
-{
-    for (size_t i = 0; i < json_array_size(rules); i++)
-        fields_needs(&rule_table, json_array_get(rules, i), "the retention rule key", need);
-}
 
 void retention_understand(struct arena *a, json_t *rules)
 {

@@ -42,7 +42,7 @@ static enum err rules_check(const char *key, const json_t *rules, struct why *wh
 }
 
 const struct field repo_fields[] = {
-#define KEY(key, type, kinds, since, ...) { key, FIELD_##type, since, kinds, __VA_ARGS__ },
+#define KEY(key, type, kinds, ...) { key, FIELD_##type, kinds, __VA_ARGS__ },
 #define SETTING(member, ...) KEY(__VA_ARGS__, .place = FIELD_PLACE(struct repo_settings, member))
 #include "pantera/meta/repositories/settings.def"
     { 0 }

@@ -8,7 +8,6 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "pantera/registry/cluster_version.h"
 #include "pantera/registry/denied.h"
 #include "pantera/registry/undated.h"
 #include "pantera/registry/usage.h"
@@ -278,11 +277,6 @@ STAND_IN(void, registry_count, struct http_request *req, const struct repo *repo
 }
 
 /* --- the policy: groups have one, which blocks each version with a 9 --- */
-
-STAND_IN(bool, registry_cluster_has, struct registry *r, int mark)
-{
-    return true;
-}
 
 STAND_IN(bool, registry_judges, struct worker *w, const struct repo *repo, const char *package,
          package_owns *owns)

@@ -292,7 +292,7 @@ static void no_list_scans(void **state)
 static void every_operation_has_a_rule(void **state)
 {
     static const char *const ops[] = {
-#define OP(suffix, name, since, flags) name,
+#define OP(suffix, name, flags) name,
 #include "storage/meta/ops.def"
 #undef OP
     };

@@ -11,7 +11,7 @@ enum { SMALL = 20, LARGE = 100 * SMALL, BUDGET_ROWS = 12 };
 static const struct operation {
     const char *name, *flags;
 } operations[] = {
-#define OP(function, name, since, flags) { name, #flags },
+#define OP(function, name, flags) { name, #flags },
 #include "storage/meta/ops.def"
 #undef OP
 };

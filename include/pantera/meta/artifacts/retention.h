@@ -113,7 +113,6 @@ enum err retention_check(const json_t *rules, struct why *why);
 void retention_advise(struct meta_reader *r, struct arena *a, const char *repo, const char *type,
                       const json_t *rules, json_t *warnings);
 void retention_understand(struct arena *a, json_t *rules);            /* see field_understand */
-void retention_needs(const json_t *rules, struct version_need *need); /* the marks of their keys */
 /* Reads the rules of a repository. The result and its strings are the arena's. NULL: it has none. */
 const struct retention *retention_of(struct meta_reader *r, struct arena *a, const char *repo);
 /* The same with the rules `draft` (borrowed; NULL: the stored ones) in place of the stored rules. */
