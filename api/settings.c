@@ -48,7 +48,7 @@ static json_t *allowed_upstreams_json(void)
 #define JSON_STORAGE(v) json_string(v)
 #define JSON_LEVEL(v) json_string(v)
 
-#define SETTING(section, key, kind, least, most, standard)                                            \
+#define SETTING(section, key, kind, least, most, standard)                                                   \
     static json_t *section##_##key(const struct config *c)                                                   \
     {                                                                                                        \
         (void)c;                                                                                             \
@@ -71,7 +71,7 @@ static const struct row {
     json_t *(*standard)(const struct config *c);
     const char *why;
 } rows[] = {
-#define SETTING(section, key, kind, least, most, standard)                                            \
+#define SETTING(section, key, kind, least, most, standard)                                                   \
     { #section, #key, kind, least, most, section##_##key, NULL },
 #define FIXED(section, key, json, why) { #section, #key, FIXED, 0, 0, section##_##key, why },
 #include "api/settings.def"

@@ -64,6 +64,4 @@ static enum err gcs_open(const struct blob_store_options *o, const json_t *confi
     return bucket_open(o, config, &place, ret, why);
 }
 
-const struct blob_ops blob_gcs_ops = {
-    .type = "gcs", .judge = gcs_judge, .open = gcs_open, BUCKET_OPS
-};
+const struct blob_ops blob_gcs_ops = { .type = "gcs", .judge = gcs_judge, .open = gcs_open, BUCKET_OPS };

@@ -497,6 +497,4 @@ enum err bucket_presign(struct blob_store *store, const char *key, unsigned seco
     return s->protocol->presign(s, &keys, key, seconds, arena, ret_url);
 }
 
-const struct blob_ops blob_s3_ops = {
-    .type = "s3", .judge = s3_judge, .open = s3_open, BUCKET_OPS
-};
+const struct blob_ops blob_s3_ops = { .type = "s3", .judge = s3_judge, .open = s3_open, BUCKET_OPS };

@@ -24,8 +24,8 @@ struct connection {
     struct table *tables;          /* table.c */
     int schema;                    /* for which stand_in.c has prepared the connection */
     bool has_stand_ins;
-    bool follows_schema;   /* a reader whose schema can still change */
-    sqlite3_stmt *pin;     /* sql.c: keeps that schema in place while queries are open */
+    bool follows_schema; /* a reader whose schema can still change */
+    sqlite3_stmt *pin;   /* sql.c: keeps that schema in place while queries are open */
     unsigned open_queries;
 };
 

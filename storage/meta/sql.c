@@ -46,7 +46,8 @@ static int compile(struct sql *q)
     int status;
 
     do
-        status = sqlite3_prepare_v3(q->connection->db, q->text, -1, SQLITE_PREPARE_PERSISTENT, &q->stmt, NULL);
+        status =
+            sqlite3_prepare_v3(q->connection->db, q->text, -1, SQLITE_PREPARE_PERSISTENT, &q->stmt, NULL);
     while (status == SQLITE_SCHEMA);
     return status;
 }

@@ -69,11 +69,7 @@ static const struct provider_type {
     const char *name;
     unsigned bit;
 } provider_types[] = {
-    { "okta", OKTA },
-    { "keycloak", KEYCLOAK },
-    { "oidc", OIDC },
-    { "ldap", LDAP },
-    { 0 },
+    { "okta", OKTA }, { "keycloak", KEYCLOAK }, { "oidc", OIDC }, { "ldap", LDAP }, { 0 },
 };
 
 /* An unknown type gets the empty last row. */

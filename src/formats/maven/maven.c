@@ -156,10 +156,6 @@ static int any_version_compare(const char *left, const char *right)
     .rules.has_namesakes = true, .rules.variant = variant_maven, .rules.validate = maven_validate,           \
     .rules.has_free_qualifiers = true, .copy = maven_copy
 
-const struct format maven_format = {
-    .name = "maven", .clients = &maven_clients, MAVEN_LAYOUT
-};
+const struct format maven_format = { .name = "maven", .clients = &maven_clients, MAVEN_LAYOUT };
 /* The name that Gradle's users expect. */
-const struct format gradle_format = {
-    .name = "gradle", .clients = &gradle_clients, MAVEN_LAYOUT
-};
+const struct format gradle_format = { .name = "gradle", .clients = &gradle_clients, MAVEN_LAYOUT };

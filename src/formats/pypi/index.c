@@ -85,10 +85,9 @@ static int64_t date_found(const void *member, const struct page_entry *entry)
 static enum err compose(const struct document_request *q, const struct document_source *sources,
                         unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
 {
-    struct page_request request = { .base = q->base,
-                                    .project = q->package,
-                                    .variant = q->variant,
-                                    .arena = q->arena };
+    struct page_request request = {
+        .base = q->base, .project = q->package, .variant = q->variant, .arena = q->arena
+    };
     struct page_source *pages = arena_alloc(q->arena, (count + 1) * sizeof *pages);
     struct member *members = arena_alloc(q->arena, (count + 1) * sizeof *members);
 

@@ -25,7 +25,7 @@ static const struct {
 
 /* index_alone uses this table. Its columns and options must equal those in migration 0003. */
 #define CREATE_ALONE                                                                                         \
-    "CREATE VIRTUAL TABLE IF NOT EXISTS temp.local_alone USING fts5 (name, version, path, starts_name, "           \
+    "CREATE VIRTUAL TABLE IF NOT EXISTS temp.local_alone USING fts5 (name, version, path, starts_name, "     \
     "starts_version, repo, content = '', columnsize = 0, tokenize = 'trigram')"
 #define WAITING COLUMNS "artifact a INDEXED BY artifact_by_doc WHERE doc > ? AND doc < ? ORDER BY doc"
 #define NAMES COLUMNS "artifact a INDEXED BY artifact_by_folded_name WHERE doc IS NOT NULL AND (name, doc) "

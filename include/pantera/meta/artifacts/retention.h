@@ -112,7 +112,7 @@ enum err retention_check(const json_t *rules, struct why *why);
  * that matches nothing, and for other likely mistakes. The repository need not exist. Too slow for a loop. */
 void retention_advise(struct meta_reader *r, struct arena *a, const char *repo, const char *type,
                       const json_t *rules, json_t *warnings);
-void retention_understand(struct arena *a, json_t *rules);            /* see field_understand */
+void retention_understand(struct arena *a, json_t *rules); /* see field_understand */
 /* Reads the rules of a repository. The result and its strings are the arena's. NULL: it has none. */
 const struct retention *retention_of(struct meta_reader *r, struct arena *a, const char *repo);
 /* The same with the rules `draft` (borrowed; NULL: the stored ones) in place of the stored rules. */
