@@ -447,7 +447,6 @@ void meta_apply_migration(struct meta *m, uint64_t index, int number)
         }
         connection_migrate(&m->connection, migration);
         m->schema = number;
-        stand_ins_renew(&m->connection, number);
         if (m->is_new)
             log_debug("storage", "migrating to %s", migration->name);
         else
@@ -455,6 +454,7 @@ void meta_apply_migration(struct meta *m, uint64_t index, int number)
     }
     commit_at(m, index, true);
     connection_exec(m->connection.db, "PRAGMA temp_store = MEMORY");
+    stand_ins_renew(&m->connection, m->schema); /* Changing temp_store drops all temporary tables. */
     gen_bump_all();
 }
 
