@@ -158,7 +158,7 @@ static struct repo_entry *repo_load(struct registry *r, const char *name)
     arena_init(&e->arena);
     if (repository_get(r->worker->reader, &e->arena, name, &row))
         goto none;
-    e->config = json_loads(row.config, 0, NULL);
+    e->config = json_loads(repository_config_in_effect(r->worker->reader, &e->arena, &row), 0, NULL);
     if (!e->config) {
         log_error("registry", "repository '%s' has an unreadable configuration", name);
         goto none;

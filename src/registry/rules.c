@@ -36,14 +36,6 @@ static int64_t standard_grace_ms(int64_t ttl_ms)
     return ttl_ms < GRACE_MOST_MS ? ttl_ms : GRACE_MOST_MS;
 }
 
-/* An upgrade changes nothing for the proxies that exist, so only later ones have `word` as their default. */
-static bool word_applies(struct registry *r, const struct repo_entry *e, const char *value, const char *word)
-{
-    if (*value)
-        return strcmp(value, word) == 0;
-    return !repository_predates_revalidation(r->worker->reader, e->pub.id);
-}
-
 bool registry_fails_incomplete_audits(const struct repo *repo)
 {
     return strcmp(repo->settings->incomplete_audits, "fail") == 0;
@@ -66,8 +58,8 @@ static void proxy_load(struct registry *r, struct repo_entry *e)
     rules->group.only = names.only;
     rules->missing_ttl_ms = s->negative_cache ? s->negative_ttl_ms : 0;
     rules->document_grace_ms = s->index_grace_ms < 0 ? standard_grace_ms(s->index_ttl_ms) : s->index_grace_ms;
-    rules->revalidates = word_applies(r, e, s->revalidation, "http");
-    rules->forwards_urls = word_applies(r, e, s->site_urls, "forward");
+    rules->revalidates = strcmp(s->revalidation, "http") == 0;
+    rules->forwards_urls = strcmp(s->site_urls, "forward") == 0;
     rules->has_quota = s->quota || r->worker->config->proxies_quota;
     if (upstream_remotes(&e->arena, e->config, cluster_seal_key(cluster),
                          repository_aad(&e->arena, e->pub.id), &rules->remotes, &rules->remote_count, &why)) {

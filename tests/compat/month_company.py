@@ -33,7 +33,7 @@ BUCKET_RATIO_LIMIT = 1.1
 # Five and a half days, so that the result does not depend on the time of day.
 OLD_AND_UNUSED = {"older_than": "132h", "unused_for": "3d"}
 PACKAGE_RULES = [OLD_AND_UNUSED | {"keep_versions": 3}]
-IMAGE_RULES = [OLD_AND_UNUSED | {"match": "build-*"}, {"match": "main", "keep_versions": 3}]
+IMAGE_RULES = [OLD_AND_UNUSED | {"versions": ["build-*"]}, {"versions": ["main"], "keep_versions": 3}]
 WRONG_RULES = [{"keep_versions": 1}]
 INDEX_PATHS = {"maven": "/{repo}/test/{name}/maven-metadata.xml", "npm": "/{repo}/{name}",
                "pypi": "/{repo}/simple/{name}/", "docker": "/v2/{repo}/team/{name}/manifests/main"}

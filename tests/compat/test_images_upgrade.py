@@ -5,6 +5,7 @@ from compat_releases import RELEASES
 from fake_clock import backdate
 from oci import make_repo
 from pantera import wait_until
+from upgrades import wait_state
 
 (RELEASE,) = [release for release in RELEASES if release.version == "0.5.0"]
 REVIEWS = {"match": "pr-*", "older_than": "5d"}
@@ -33,11 +34,11 @@ def test_manifests_and_rules_of_0_5_0(make_node):
         admin.must("PATCH", "/repositories/ruled", {"repo": {"retention": rules}})
 
     wait_until("only the oldest build goes", lambda: going() == builds[:1])
-    assert "before the upgrade" in preview()["warnings"][0]
+    wait_state(admin, "done")
+    assert admin.must("GET", "/repositories/ruled")["repo"]["retention"][0]["match_on"] == "paths"
     save(REVIEWS)
     assert going() == []
-    save()
-    save(REVIEWS)
+    save(REVIEWS | {"match_on": "tags"})
     assert going() == ["pr-1"] and preview()["warnings"] == []
 
     admin.must("DELETE", "/repositories/ruled")

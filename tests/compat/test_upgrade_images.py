@@ -36,7 +36,7 @@ def test_shared_and_abandoned_layers(make_node):
     wait_state(site.client, "done")
     wait_until("the rewrites", lambda: not site.select("SELECT 1 FROM rewrite"))
     left_behind = sha(b"left behind").removeprefix("sha256:")
-    for rules in ([{"match": "pr-*", "older_than": "1d"}], []):
+    for rules in ([{"versions": ["pr-*"], "older_than": "1d"}], []):
         site.client.must("PATCH", "/repositories/images", {"repo": {"retention": rules}})
         run_retention(site.client, site.nodes)
         assert site.select(f"SELECT 1 FROM artifact WHERE instr(path, '{left_behind}')")

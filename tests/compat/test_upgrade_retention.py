@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the first runs of retention keep after an upgrade."""
+"""An upgrade never makes a retention rule delete more."""
 import itertools
 import random
 
 import pytest
 
 from backups import run_retention
+from compat_releases import RELEASES
 from fake_clock import backdate, stopped_replica
 from oci import make_group, make_repo, push_blob, push_image
 from pantera import wait_until
@@ -57,20 +58,14 @@ def test_files_stay_until_all_their_downloads_are_known(make_node):
     days_pass(node)
     node.admin().get("/v2/all/app/manifests/member")
     node.admin().get("/files/.tools/setup.sh")
-    in_use = {"app/_tags/member", ".tools/setup.sh"}
 
-    replace(node, TODAY, hold=True)
+    replace(node, TODAY)
     admin = node.admin()
+    wait_state(admin, "done")
     for repo in ("member", "alone", "files"):
         admin.must("PATCH", f"/repositories/{repo}", {"repo": {"retention": [{"unused_for": "5d"}]}})
-    note_download(node, "held")
-    assert left_by_run(node) == in_use
-
-    days_pass(node)
-    replace(node, TODAY)
-    wait_state(node.admin(), "done")
     note_download(node, "upgraded")
-    assert left_by_run(node) == in_use
+    assert left_by_run(node) >= {"app/_tags/member", ".tools/setup.sh"}
 
     days_pass(node)
     assert left_by_run(node) == set()
@@ -99,29 +94,77 @@ def test_the_daily_run_leaves_a_day_to_read_the_preview(make_node):
     assert len(node.admin().must("GET", "/repositories/images/retention")["items"]) == 1
 
     with stopped_replica(node) as db:
-        db.execute("UPDATE counter SET value = value - 86400000 WHERE name = 'retention_upgraded_ms'")
+        db.execute("UPDATE retention SET done_ms = done_ms - 86400000")
     run_daily(node)
     assert not column(node, "SELECT path FROM artifact")
 
 
-LIMITS = ({"keep_versions": 1}, {"keep_versions": 3}, {"older_than": "5d"}, {"older_than": "30d"})
-SCOPES = {"file": ({}, {"match": "*.zip"}, {"match": "*-debug.zip"}, {"except": ["*-3.zip"]}),
-          "docker": ({}, {"versions": ["[1-4]"]}, {"except": ["2"]})}
+LIMITS = ({"keep_versions": 2}, {"older_than": "5d"}, {"older_than": "30d"})
+# The scopes that each release has added.
+SCOPES = {
+    "0.5.0": {"file": ({}, {"match": "*.zip"}),
+              "docker": ({}, {"match": "pr-*"}, {"match": "*:pr-[1-4]"}, {"match": "pr-tools/*"},
+                         {"match": "*/_tags/[[:digit:]]"})},
+    "0.7.0": {"file": ({"except": ["*-3.zip"]}, {"packages": ["notes/*"]}),
+              "docker": ({"versions": ["[1-4]"]},)},
+    "0.8.0": {"file": ({"folders": "tool/*"},), "docker": ()},
+}
+REVIEWS = {"match": "pr-*", "older_than": "5d"}
+NEW_KEYS = {"include_imported", "match_on", "package_paths"}
 
 
 def fill_at_random(admin, repo, kind):
     """Moved tags, and versions with late, replaced and imported files."""
     chance, written = random.Random(repo), set()
-    for step in range(16):
+    if kind == "docker":  # "pr-*" selects the first as a path, and the second as a tag.
+        for image, tag in itertools.product(("pr-tools", "app"), "123"):
+            push_image(admin, f"{repo}/{image}", tag if image == "pr-tools" else f"pr-{tag}", tag.encode())
+        for step in range(4):
+            push_image(admin, f"{repo}/app", str(chance.randint(1, 4)), b"%d" % step)
+        return
+    admin.put(f"/{repo}/notes/today.txt", b"x")
+    import_aged(admin, repo, "tool/9/tool-9.zip", 100)
+    for step in range(10):
         version = chance.randint(1, 7)
         path = f"tool/{version}/tool-{version}{chance.choice(('.zip', '-debug.zip', '.sbom'))}"
-        if kind == "docker":
-            push_image(admin, f"{repo}/app", str(version), b"%d" % step)
-        elif path in written or chance.random() < 0.4:
+        if path in written or chance.random() < 0.4:
             admin.put(f"/{repo}/{path}", b"%d" % step)
         else:
             import_aged(admin, repo, path, chance.choice((None, 50, 60 + step, 90 - step)))
         written.add(path)
+
+
+def rules_create(node, release):
+    """Runs the release, and returns the documents of the repositories that it has created."""
+    switch(node, release)
+    admin, documents = node.admin(), {}
+    for kind in ("file", "docker"):
+        scopes = [scope for since, added in SCOPES.items() if since <= release for scope in added[kind]]
+        for number, (scope, limit) in enumerate(itertools.product(scopes, LIMITS)):
+            repo = f"{kind}{number}-{release[2]}"
+            documents[repo] = {"repo": {"type": kind, "storage": "default", "retention": [scope | limit]}}
+            admin.must("PUT", f"/repositories/{repo}", documents[repo])
+            fill_at_random(admin, repo, kind)
+    return documents
+
+
+def switch(node, release, hold=False):
+    """Restarts the node with a release, or with today's program."""
+    replace(node, next((each.program for each in RELEASES if each.version == release), TODAY), hold)
+    if not hold:
+        wait_state(node.admin(), "done")
+
+
+def node_of(make_node, release):
+    node = make_node({"gc": {"interval": "100ms"}}, start=False)
+    run_release(node, release)
+    return node.start()
+
+
+def age(node):
+    wait_until("the cluster's time", lambda: "settled_ms" in column(node, "SELECT name FROM counter"))
+    wait_until("the daily run", lambda: not column(node, "SELECT id FROM job WHERE state = 'running'"))
+    backdate(node, 10)
 
 
 def previewed(node, repos):
@@ -131,58 +174,124 @@ def previewed(node, repos):
             for path in (row["path"], *row.get("parts", ()))}
 
 
-def test_saved_rules_delete_no_more_than_in_0_7(make_node):
-    node = make_node({"gc": {"interval": "100ms"}}, start=False)
-    run_release(node, "0.7.0")
-    admin, rules = node.start().admin(), {}
-    for kind, scopes in SCOPES.items():
-        for number, (scope, limit) in enumerate(itertools.product(scopes, LIMITS)):
-            repo = f"{kind}{number}"
-            rules[repo] = scope | limit
-            admin.must("PUT", f"/repositories/{repo}",
-                       {"repo": {"type": kind, "storage": "default", "retention": [rules[repo]]}})
-            fill_at_random(admin, repo, kind)
-    wait_until("the cluster's time", lambda: "settled_ms" in column(node, "SELECT name FROM counter"))
-    backdate(node, 10)
-    before = previewed(node, rules)
+def save(node, repo, *rules):
+    node.admin().must("PATCH", f"/repositories/{repo}", {"repo": {"retention": rules}})
 
-    replace(node, TODAY, hold=True)
-    after = previewed(node, rules)
-    assert after < before
-    assert {repo for repo, _ in before - after if repo.startswith("docker")} == set()
-    replace(node, TODAY)
+
+def delete(node, repos):
+    """Returns the ids of the deletions."""
+    admin, deletions = node.admin(), []
+    for repo in repos:
+        admin.must("DELETE", f"/repositories/{repo}")
+        deletions.append(admin.must("GET", "/deletions")["items"][0]["id"])
+    return deletions
+
+
+def undo(node, deletions):
     admin = node.admin()
-    wait_state(admin, "done")
-
-    def save(repo, *new_rules):
-        admin.must("PATCH", f"/repositories/{repo}", {"repo": {"retention": new_rules}})
-
-    for repo, rule in rules.items():
-        save(repo, {"protect": True, "versions": ["99"]}, rule)
-    assert previewed(node, rules) == after
-    for repo, rule in rules.items():  # A changed rule uses the original dates.
-        save(repo, rule | {"packages": ["*"]})
-    assert previewed(node, rules) - before
+    for deletion in deletions:
+        admin.must("POST", f"/deletions/{deletion}/undo", {})
 
 
-def test_a_saved_rule_still_skips_the_imported_files_that_0_7_only_previewed(make_node):
-    node = make_node({"gc": {"interval": "100ms"}}, start=False)
-    run_release(node, "0.7.0")
-    node.start().admin().put_repo("files")
-    import_aged(node.admin(), "files", "old.sh", 50)
-    wait_until("the cluster's time", lambda: "settled_ms" in column(node, "SELECT name FROM counter"))
-    left_by_run(node)  # Now the daily run is not due.
-    backdate(node, 10)
-    node.admin().must("PATCH", "/repositories/files", {"repo": {"retention": [{"older_than": "5d"}]}})
-    assert previewed(node, ["files"]) and left_by_run(node) == {"old.sh"}
+def test_rules_of_three_releases_keep_their_previews(make_node):
+    node = node_of(make_node, "0.5.0")
+    documents = {}
+    for release in SCOPES:
+        documents |= rules_create(node, release)
+    age(node)
+    before = previewed(node, documents)
+    assert {("docker4-5", "pr-tools/_tags/1"), ("docker4-7", "app/_tags/pr-1"),
+            ("file1-8", "tool/9/tool-9.zip"), ("file10-8", "notes/today.txt")} <= before
+    assert not before & {("docker4-5", "app/_tags/pr-1"), ("docker4-7", "pr-tools/_tags/1"),
+                         ("file1-7", "tool/9/tool-9.zip"), ("file10-7", "notes/today.txt")}
 
-    replace(node, TODAY)
-    wait_state(node.admin(), "done")
-    assert not previewed(node, ["files"]) and left_by_run(node) == {"old.sh"}
-    for exceptions in (["x"], ["x", "y"]):
-        rule = {"older_than": "5d", "except": exceptions}
-        node.admin().must("PATCH", "/repositories/files", {"repo": {"retention": [rule]}})
-        assert left_by_run(node) == {"old.sh"}
-    for rules in ([], [{"older_than": "5d"}]):
-        node.admin().must("PATCH", "/repositories/files", {"repo": {"retention": rules}})
-    assert left_by_run(node) == set()
+    switch(node, TODAY, hold=True)
+    assert previewed(node, documents) == before
+    undo(node, delete(node, documents))
+    assert previewed(node, documents) == before
+    switch(node, "0.8.0")
+    assert previewed(node, documents) == before
+
+    switch(node, TODAY, hold=True)
+    deletions = delete(node, list(documents)[::2])
+    switch(node, TODAY)
+    undo(node, deletions)
+    assert previewed(node, documents) == before
+    admin = node.admin()
+    spelled_out = {repo: admin.must("GET", f"/repositories/{repo}") for repo in documents}
+    assert spelled_out["docker4-5"]["repo"]["retention"] == [REVIEWS | {"match_on": "paths"}]
+    assert spelled_out["file1-7"] == documents["file1-7"]
+    assert {key for each in spelled_out.values() for key in each["repo"]["retention"][0]} > NEW_KEYS
+
+    for repo, document in documents.items():  # yesterday's files
+        admin.must("PUT", f"/repositories/{repo}", document)
+    assert previewed(node, documents) < before
+    for repo, document in spelled_out.items():
+        admin.must("PUT", f"/repositories/{repo}", document)
+    assert previewed(node, documents) == before
+
+
+@pytest.mark.parametrize("release", ["0.5.0", "0.7.0"])
+def test_the_previews_of_an_earlier_release_do_not_grow(make_node, release):
+    node = node_of(make_node, release)
+    documents = rules_create(node, release)
+    age(node)
+    before = previewed(node, documents)
+    switch(node, TODAY)
+    after = previewed(node, documents)
+    # These releases previewed imported files, which their runs then skipped.
+    assert after < before
+    assert {path for repo, path in before - after if "/_tags/" in path} == set()
+
+
+def reviews_create(node, repo):
+    make_repo(node.admin(), repo, retention=[REVIEWS])
+    push_image(node.admin(), f"{repo}/pr-tools", "1")
+    push_image(node.admin(), f"{repo}/app", "pr-1")
+
+
+def going_tags(node, repo):
+    return {path for _, path in previewed(node, [repo]) if "/_tags/" in path}
+
+
+def test_rules_that_0_8_has_forgotten_delete_less(make_node):
+    node = node_of(make_node, "0.5.0")
+    reviews_create(node, "old")
+    switch(node, "0.8.0")
+    reviews_create(node, "new")
+    age(node)
+    old, new = delete(node, ["old", "new"])
+
+    switch(node, TODAY, hold=True)
+    assert "finish the upgrade" in node.admin().api("POST", f"/deletions/{old}/undo", {}).json()["message"]
+    undo(node, [new])
+    switch(node, "0.8.0")
+    assert going_tags(node, "new") == {"app/_tags/pr-1"}
+    switch(node, TODAY)
+    undo(node, [old])
+    assert (going_tags(node, "old"), going_tags(node, "new")) == (set(), {"app/_tags/pr-1"})
+    assert "match_on" in node.admin().must("GET", "/repositories/old/retention")["warnings"][0]
+
+
+def test_rules_that_are_saved_during_a_hold_keep_their_meaning(make_node):
+    node = node_of(make_node, "0.5.0")
+    reviews_create(node, "images")
+    node.admin().put_repo("files")
+    for path in ("releases/tool.sh", "nightly/tool.sh"):
+        node.admin().put(f"/files/{path}", b"x")
+    import_aged(node.admin(), "files", "imported.sh", 50)
+    switch(node, "0.8.0")
+    age(node)
+
+    switch(node, TODAY, hold=True)
+    save(node, "images")
+    save(node, "images", REVIEWS)
+    save(node, "files", {"older_than": "5d"}, {"protect": True, "packages": ["releases/*"]})
+    refused = node.admin().api("PATCH", "/repositories/images",
+                               {"repo": {"retention": [REVIEWS | {"match_on": "paths"}]}})
+    assert refused.status >= 400 and b"0.9.0" in refused.body
+    for release, hold in ((TODAY, True), ("0.8.0", False), (TODAY, False)):
+        switch(node, release, hold)
+        assert going_tags(node, "images") == {"app/_tags/pr-1"}
+        assert previewed(node, ["files"]) == {("files", "nightly/tool.sh")}
+    assert left_by_run(node) == {"pr-tools/_tags/1", "releases/tool.sh", "imported.sh"}

@@ -257,8 +257,9 @@ class History:
         package, version = self.random.choice(self.catalog)
         if self.site.has_images:
             tag = self.random.choice(("sha-*", "sha-*", "dev-*", version, version))
-            return self.random.choice(({"match": tag}, {"match": f"*:{tag}"}, {"match": f"{package}:{tag}"},
-                                       {"except": [tag]}, {"packages": [package], "versions": [tag]}))
+            scopes = [{"match": text, "match_on": "tags"} for text in (tag, f"*:{tag}", f"{package}:{tag}")]
+            scopes += [{"except": [tag]}, {"packages": [package], "versions": [tag]}]
+            return self.random.choice(scopes)
         scopes = [{}, {"packages": [package]}, {"except": [package]}, {"except": [package[:-1] + "*"]}]
         if version:
             scopes += [{"versions": [version]}, {"versions": [version[:-1] + "*"]}, {"except": [version]},
@@ -267,7 +268,7 @@ class History:
 
     def edit_rules(self, repo):
         """Rules accumulate, so that they overlap, until someone removes one or all of them."""
-        added = [self.scope() | self.random.choice(LIMITS) for _ in range(2)]
+        added = [self.scope() | self.random.choice(LIMITS) | {"include_imported": True} for _ in range(2)]
         rules = self.random.choice((repo.rules + added[:1], repo.rules + added, repo.rules + added,
                                     repo.rules[1:], [], []))
         saved = self.site.client.api("PATCH", f"/repositories/{repo.name}", {"repo": {"retention": rules}})

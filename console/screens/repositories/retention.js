@@ -32,15 +32,20 @@ const RULE_FIELDS = [
   {name: 'packages', type: 'list', hint: t('rule.packages example')},
   {name: 'versions', type: 'list', hint: t('rule.versions example')},
   {name: 'match', type: 'text', hint: t('rule.match example')},
+  {name: 'match_on', type: 'word', values: ['tags', 'paths'], hint: t('rule.match_on hint')},
+  {name: 'package_paths', type: 'switch', hint: t('rule.package_paths hint')},
   {name: 'folders', type: 'text', hint: t('rule.folders example')},
   {name: 'except', type: 'list', hint: t('rule.except example')},
+  {name: 'include_imported', type: 'switch', default: false, hint: t('rule.include_imported hint')},
   {name: 'protect', type: 'switch', default: false, hint: t('rule.protect hint')},
 ];
 
 /** @type {Record<string, string>} The keys that apply to only one type of repository. */
 const ONLY_FOR = {
   untagged: 'docker',
-  folders: 'file'
+  match_on: 'docker',
+  folders: 'file',
+  package_paths: 'file'
 };
 
 /** @type {(type: string, rule: Json) => typeof RULE_FIELDS} */

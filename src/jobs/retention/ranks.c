@@ -65,7 +65,7 @@ void rank_versions(struct arena *a, const struct retention *rules, struct verdic
     for (enum version_date date = 0; date < VERSION_DATES; date++) {
         qsort_r(all->list, all->count, sizeof *all->list, by_date, &date);
         for (unsigned k = 0; k < rules->count; k++)
-            if (date != DATE_ARRIVED || !rules->rules[k].is_since_0_8)
+            if (date != DATE_ARRIVED || !rules->rules[k].includes_imported)
                 newer_count(all, date, k);
     }
 }

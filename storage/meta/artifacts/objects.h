@@ -128,6 +128,7 @@ void index_queue_remove(struct txn *t, int64_t repo_id, const char *package, int
 void retention_drop(struct txn *t, int64_t repo_id); /* retention.c: the repository was deleted */
 /* retention.c: begins the waiting time if the two configurations have different rules. `old` can be NULL. */
 void retention_note_change(struct txn *t, int64_t repo_id, const json_t *old, const json_t *config);
+void retention_note_restore(struct txn *t, int64_t repo_id, const json_t *config); /* its rules wait too */
 /* artifact_put.c: deletes the row with what depends on it. The caller keeps or releases its blob. */
 void artifact_row_delete(struct txn *t, int64_t repo_id, const char *path);
 /* document_tail.c. The first leaves `revision` as it is if the document has no entries. */

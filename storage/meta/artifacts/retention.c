@@ -20,6 +20,7 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/artifacts/retention_internal.h"
 #include "storage/meta/ops.h"
+#include "storage/meta/repositories/spelled_out.h"
 
 enum { KEEP_DAYS = 400, UNUSED_DAYS_MOST = 366 };
 /* Raise it when the same rules begin to delete more, so that the next run looks at all packages again. */
@@ -93,6 +94,9 @@ static const struct field rule_keys[] = {
     { "protect", FIELD_SWITCH, IN_RULE(protects) },
     { "untagged", FIELD_SWITCH },
     { "folders", FIELD_TEXT, IN_RULE(folders), .check = folders_check },
+    { "include_imported", FIELD_SWITCH, IN_RULE(includes_imported) },
+    { "match_on", FIELD_WORD, .words = "tags paths" },
+    { "package_paths", FIELD_SWITCH },
     { 0 },
 };
 static const struct fields rule_table = { rule_keys };
@@ -113,9 +117,10 @@ void retention_understand(struct arena *a, json_t *rules)
 static enum err combination_check(const json_t *rule, struct why *why)
 {
     static const struct {
-        const char *key, *excluded[6];
+        const char *key, *excluded[7];
     } conflicts[] = {
-        { "protect", { "older_than", "unused_for", "keep_versions", "folders", "untagged" } },
+        { "protect",
+          { "older_than", "unused_for", "keep_versions", "folders", "untagged", "include_imported" } },
         { "folders", { "packages", "versions", "match", "prerelease", "untagged" } },
         { "untagged", { "prerelease" } },
     };
@@ -132,10 +137,23 @@ static enum err combination_check(const json_t *rule, struct why *why)
     return OK;
 }
 
+static enum match_subject match_subject_of(const json_t *rule, const char *type)
+{
+    const char *subject = json_string_at(rule, "match_on"), *pattern = json_string_at(rule, "match");
+
+    if (!pattern)
+        return MATCH_PATHS;
+    if (subject)
+        return strcmp(subject, "tags") == 0 ? MATCH_TAGS : MATCH_PATHS;
+    return type && type_has_parts(type) && glob_is_for_tags(pattern) ? MATCH_UNCLEAR : MATCH_PATHS;
+}
+
+/* A key that is absent always has the meaning that deletes less. */
 static enum err rule_read(const json_t *rule, struct retention_rule *ret, struct why *why)
 {
     const json_t *prerelease = json_object_get(rule, "prerelease"),
-                 *untagged = json_object_get(rule, "untagged");
+                 *untagged = json_object_get(rule, "untagged"),
+                 *package_paths = json_object_get(rule, "package_paths");
     enum err e = fields_check(&rule_table, rule, why);
 
     if (e && fields_find(&rule_table, why->culprit))
@@ -144,10 +162,12 @@ static enum err rule_read(const json_t *rule, struct retention_rule *ret, struct
     if (e || !(ret->keep_versions || ret->older_ms || ret->unused_ms || ret->protects))
         return fail(why, ERR_BAD_REQUEST,
                     "a rule requires older_than, unused_for or keep_versions, unless it has protect. The "
-                    "only other keys allowed are packages, versions, match, folders, untagged, except and "
-                    "prerelease");
+                    "only other keys allowed are packages, versions, match, folders, untagged, except, "
+                    "prerelease, include_imported, match_on and package_paths");
     ret->older_than = json_string_at(rule, "older_than");
     ret->unused_for = json_string_at(rule, "unused_for");
+    ret->match_on = match_subject_of(rule, ret->type);
+    ret->matches_package_paths = package_paths ? json_is_true(package_paths) : ret->protects;
     if (prerelease)
         ret->maturity = json_is_true(prerelease) ? MATURITY_PRERELEASE : MATURITY_RELEASE;
     if (untagged)
@@ -174,7 +194,7 @@ static enum err rules_read(const json_t *rules, struct retention *ret, struct wh
 
 /* Earlier releases accepted rules that are refused today, such as one with "6M". Such a rule could delete
  * what its author wanted to keep, so it waits until somebody corrects it. */
-static void stored_rules_read(struct arena *a, const json_t *rules, struct retention *ret)
+void retention_rules_load(struct arena *a, const json_t *rules, struct retention *ret)
 {
     struct why cause;
 
@@ -185,17 +205,6 @@ static void stored_rules_read(struct arena *a, const json_t *rules, struct reten
         else
             ret->warnings[ret->warning_count++] =
                 arena_printf(a, "rule %zu of repository '%s' is suspended: %s", i + 1, ret->repo, cause.text);
-    }
-}
-
-void retention_rules_load(struct meta_reader *r, struct arena *a, const json_t *rules, struct retention *t)
-{
-    stored_rules_read(a, rules, t);
-    for (struct retention_rule *rule = t->rules; rule < t->rules + t->count; rule++) {
-        rule->is_since_0_8 =
-            retention_rule_is_dated(r, a, t->repo_id, json_array_get(rules, rule->number - 1));
-        rule->matches_tags = rule->match && type_has_parts(t->type) && glob_is_for_tags(rule->match) &&
-                             !retention_pattern_is_old(r, t->repo_id, rule->match);
     }
 }
 
@@ -227,7 +236,8 @@ const struct retention *retention_with(struct meta_reader *r, struct arena *a, c
     json_t *config, *rules;
     char *text;
 
-    if (repository_get(r, a, repo, &row) || !(config = json_loads(row.config, 0, NULL)))
+    if (repository_get(r, a, repo, &row) ||
+        !(config = json_loads(repository_config_in_effect(r, a, &row), 0, NULL)))
         return NULL;
     arena_on_release(a, json_release, config); /* the rules borrow its strings */
     rules = draft ? draft : json_object_get(json_object_get(config, "repo"), "retention");
@@ -243,7 +253,7 @@ const struct retention *retention_with(struct meta_reader *r, struct arena *a, c
     t->keeping = t;
     t->repo = row.name;
     t->type = row.type;
-    retention_rules_load(r, a, rules, t);
+    retention_rules_load(a, rules, t);
     t->noted_ms = noted_since(r);
     t->folder = type_is_proxy(row.type) ? "" : type_versions(row.type); /* what goes is fetched again */
     return t;
@@ -370,7 +380,7 @@ const char **retention_changed(struct meta_reader *r, struct arena *a, const str
             names_changed(&n, r, t->repo_id, from, INT64_MAX);
         if (rule->older_ms)
             names_changed(&n, r, t->repo_id, from - rule->older_ms, now_ms - rule->older_ms);
-        if (rule->older_ms && rule->is_since_0_8)
+        if (rule->older_ms && rule->includes_imported)
             names_imported(&n, r, t->repo_id, from, now_ms, rule->older_ms);
         if (rule->unused_ms) {
             names_changed(&n, r, t->repo_id, from - rule->unused_ms, now_ms - rule->unused_ms);
@@ -462,34 +472,50 @@ int64_t retention_next_run(struct meta_reader *r, struct arena *a, const char *r
 
 /* A row without rules says that no run has applied the present ones. Its done_ms is the time of the
  * change. */
-void retention_note_change(struct txn *t, int64_t repo_id, const json_t *old, const json_t *config)
+static void wait_begin(struct txn *t, int64_t repo_id)
 {
-    const json_t *rules = json_object_get(json_object_get(config, "repo"), "retention");
-    const json_t *old_rules = json_object_get(json_object_get(old, "repo"), "retention");
-
-    if (!json_array_size(rules) || json_equal(rules, old_rules))
-        return;
     check(
         sql_run(t,
                 "INSERT INTO retention (repo_id, rules, done_ms, changed_settled_ms) VALUES (?1, '', ?2, ?3) "
                 "ON CONFLICT (repo_id) DO UPDATE SET rules = '', done_ms = ?2, changed_settled_ms = ?3",
                 repo_id, txn_date(t), txn_settled(t)) == OK);
-    retention_patterns_note(t, repo_id, old_rules, rules);
-    retention_dated_rules_note(t, repo_id, old_rules, rules);
+}
+
+void retention_note_change(struct txn *t, int64_t repo_id, const json_t *old, const json_t *config)
+{
+    const json_t *rules = json_get_nested(config, "repo.retention");
+    const json_t *old_rules = json_get_nested(old, "repo.retention");
+
+    if (!json_array_size(rules) || json_equal(rules, old_rules))
+        return;
+    wait_begin(t, repo_id);
+    spelled_out_note_rules(t, repo_id, old_rules, rules);
+}
+
+void retention_note_restore(struct txn *t, int64_t repo_id, const json_t *config)
+{
+    if (sql_exists(t, "SELECT 1 FROM retention WHERE repo_id = ?", repo_id))
+        wait_begin(t, repo_id);
+    else
+        retention_note_change(t, repo_id, NULL, config);
 }
 
 enum err op_retention_done(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *rules = arg_text(args, "rules");
+    int64_t repo_id = arg_int(args, "repo_id", 0);
 
     if (!rules)
         return fail(why, ERR_BAD_REQUEST, "retention.done: bad arguments");
+    const char *repo = repository_name_of(txn_reader(t), txn_arena(t), repo_id);
+    const struct retention *present = repo ? retention_of(txn_reader(t), txn_arena(t), repo) : NULL;
     /* A run of earlier rules must not end the waiting time of the present ones. */
-    return sql_do(t,
-                  "INSERT INTO retention (repo_id, rules, done_ms) SELECT id, ?2, ?3 FROM repository "
-                  "WHERE id = ?1 AND config -> '$.repo.retention' = substr(?2, instr(?2, ' ') + 1) "
-                  "ON CONFLICT (repo_id) DO UPDATE SET rules = ?2, done_ms = ?3",
-                  "isi", arg_int(args, "repo_id", 0), rules, arg_int(args, "done_ms", 0));
+    if (!present || strcmp(present->text, rules) != 0)
+        return OK;
+    return sql_run(t,
+                   "INSERT INTO retention (repo_id, rules, done_ms) VALUES (?1, ?2, ?3) "
+                   "ON CONFLICT (repo_id) DO UPDATE SET rules = ?2, done_ms = ?3",
+                   repo_id, rules, arg_int(args, "done_ms", 0));
 }
 
 void retention_drop(struct txn *t, int64_t repo_id)

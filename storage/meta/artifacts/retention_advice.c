@@ -21,6 +21,7 @@
 #include "storage/meta/sql.h"
 
 enum { SEARCH_BUDGET = 300000 }; /* files read, plus patterns tried */
+enum { IMPORT_SAMPLE = 20000 };  /* files among which it looks for an imported one */
 
 enum probe_kind { PROBE_PACKAGES, PROBE_VERSIONS, PROBE_MATCH, PROBE_FOLDERS, PROBE_EXCEPT, PROBE_KINDS };
 static const char *const probe_keys[PROBE_KINDS] = { "packages", "versions", "match", "folders", "except" };
@@ -48,7 +49,7 @@ struct search {
     struct selection selections[RETENTION_RULES];
     const char *examples[PROBE_KINDS]; /* what each key is compared with; NULL: nothing was found */
     int64_t budget;
-    bool has_files;
+    bool has_files, has_imported_files;
     bool is_answered; /* Further files cannot change any probe or selection. */
     json_t *warnings;
 };
@@ -62,7 +63,8 @@ static void probe_add(struct search *s, const struct retention_rule *rule, enum 
                       const char *pattern)
 {
     const json_t *list = json_in(s->arena, json_pack("[s]", pattern));
-    struct retention_rule alone = { .type = rule->type, .is_since_0_8 = rule->is_since_0_8 };
+    struct retention_rule alone = { .type = rule->type,
+                                    .matches_package_paths = rule->matches_package_paths };
 
     if (kind == PROBE_PACKAGES)
         alone.packages = list;
@@ -74,7 +76,8 @@ static void probe_add(struct search *s, const struct retention_rule *rule, enum 
         alone.folders = pattern;
     else
         alone.match = pattern;
-    alone.matches_tags = alone.match && rule->matches_tags;
+    if (alone.match)
+        alone.match_on = rule->match_on;
     s->probes = arena_grow(s->arena, s->probes, s->probe_count, sizeof *s->probes);
     s->probes[s->probe_count++] = (struct probe){ kind, pattern, rule, alone, false };
 }
@@ -114,7 +117,9 @@ static void exception_check(struct search *s, const struct probe *probe, const s
 
 static void probe_try(struct search *s, struct probe *probe, const struct retention_facts *f)
 {
-    if (probe->kind != PROBE_EXCEPT) {
+    if (probe->alone.match_on == MATCH_UNCLEAR) { /* rule_report has a warning of its own for this. */
+        probe->has_matched = retention_may_be_in_scope(&probe->alone, f);
+    } else if (probe->kind != PROBE_EXCEPT) {
         probe->has_matched = retention_is_in_scope(&probe->alone, f);
     } else if (retention_is_excepted(&probe->alone, f)) {
         probe->has_matched = true;
@@ -299,18 +304,13 @@ static const char *mismatch_text(const struct search *s, const struct probe *pro
         return "matches nothing yet, because the repository is empty. " WILDCARDS_HINT;
     if (type_is_proxy(type) && type_has_images(type))
         return "matches nothing in this repository. A proxy's rules apply to layers, not to tags";
+    if (probe->kind == PROBE_PACKAGES && type_names_paths(type) && !probe->rule->matches_package_paths)
+        return "matches no file name in this repository. To match paths too, add \"package_paths\": true";
     if (!example)
         return "matches nothing in this repository. " WILDCARDS_HINT;
     return arena_printf(s->arena,
                         "matches nothing in this repository, which has entries like \"%s\". " WILDCARDS_HINT,
                         example);
-}
-
-/* A pattern like "*-rc" selects the same tags in both meanings. */
-static bool has_old_meaning(const struct retention_rule *rule)
-{
-    return rule->match && !rule->matches_tags && type_has_parts(rule->type) &&
-           glob_is_for_tags(rule->match) && (*rule->match != '*' || glob_colon(rule->match));
 }
 
 static bool all_patterns_match(const struct search *s, const struct retention_rule *rule)
@@ -358,13 +358,18 @@ static void selection_report(struct search *s, const struct retention_rule *rule
 static void rule_report(struct search *s, unsigned k)
 {
     const struct retention_rule *rule = &s->rules.rules[k];
+    const json_t *given = json_array_get(s->rules.given, rule->number - 1);
 
-    if (has_old_meaning(rule))
+    if (rule->match_on == MATCH_UNCLEAR && !rule->protects)
         warn(s, rule,
              arena_printf(s->arena,
-                          "\"%s\" matches paths and not tags, because it was saved before the upgrade to "
-                          "0.6.0. Use \"versions\" to select tags, or \"packages\" to select images",
+                          "\"%s\" in match can mean tags or paths, so the rule deletes only what matches "
+                          "both ways. Add \"match_on\": \"tags\" or \"match_on\": \"paths\"",
                           rule->match));
+    if (s->has_imported_files && !rule->protects && !json_object_get(given, "include_imported"))
+        warn(s, rule,
+             "it keeps this repository's imported versions. To delete them too, add \"include_imported\": "
+             "true");
     if (rule->tagging == TAGGING_UNTAGGED && !type_has_parts(rule->type))
         warn(s, rule, "untagged matches nothing, because it applies only to hosted images");
     selection_report(s, rule, &s->selections[k]);
@@ -382,14 +387,19 @@ void retention_advise(struct meta_reader *r, struct arena *a, const char *repo, 
 {
     struct search s = { .reader = r,
                         .arena = a,
-                        .rules = { .repo = repo, .type = type, .folder = "" },
+                        .rules = { .repo = repo, .type = type, .folder = "", .given = rules },
                         .budget = SEARCH_BUDGET,
                         .warnings = warnings };
     struct repository_row row;
 
     if (repository_get(r, a, repo, &row) == OK)
         s.rules.repo_id = row.id;
-    retention_rules_load(r, a, rules, &s.rules);
+    retention_rules_load(a, rules, &s.rules);
+    s.has_imported_files =
+        sql_exists(r,
+                   "SELECT 1 FROM (SELECT origin_ms FROM artifact WHERE repo_id = ? LIMIT ?) "
+                   "WHERE origin_ms",
+                   s.rules.repo_id, IMPORT_SAMPLE);
     for (const struct retention_rule *rule = s.rules.rules; rule < s.rules.rules + s.rules.count; rule++)
         probes_add(&s, rule, json_array_get(rules, rule->number - 1));
     packages_try(&s);

@@ -115,11 +115,9 @@ static bool build_is_kept(const struct ranking *k, const struct retention_part *
     struct retention_facts facts = image_facts(k, manifest, (struct tag_names){ &tag, 1 });
 
     for (const struct retention_rule *rule = t->rules; rule < t->rules + t->count; rule++) {
-        struct retention_rule for_paths = *rule;
         facts.is_untagged = rule->tagging == TAGGING_UNTAGGED;
-        for_paths.matches_tags = false;
         if (newer < rule->keep_versions && rule->maturity == MATURITY_NONE &&
-            (retention_is_in_scope(rule, &facts) || retention_is_in_scope(&for_paths, &facts)))
+            retention_may_be_in_scope(rule, &facts))
             return true;
     }
     return false;
@@ -297,7 +295,7 @@ static void build_evaluate(const struct ranking *k, const struct build *build, i
                                        retention_objection(k->arena, k->rules, &facts, k->now_ms));
     part->build_of = rule ? build->closest_tag : NULL;
     part->is_uncounted = false;
-    part->is_matched_by_tag = expiry || (rule && (rule->matches_tags || rule->versions));
+    part->is_matched_by_tag = expiry || (rule && (rule->match_on == MATCH_TAGS || rule->versions));
     if (rule) /* One rule that matches in every point is enough. */
         part->is_kept_build = false;
 }

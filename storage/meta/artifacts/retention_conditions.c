@@ -80,7 +80,7 @@ static enum miss limit_miss(const struct retention *t, const struct retention_ru
         return MISS_UNTAGGED_RECENTLY;
     if (rule->unused_ms && !is_unused_since(t, f, now_ms - rule->unused_ms))
         return MISS_USED;
-    if (!rule->is_since_0_8 && has_original_date(f))
+    if (!rule->includes_imported && has_original_date(f))
         return MISS_IMPORTED;
     if (f->surely_newer && f->surely_newer[rule - t->rules] < rule->keep_versions)
         return MISS_ORDER_UNKNOWN;
@@ -173,8 +173,7 @@ static const char *miss_text(struct arena *a, enum miss miss, const struct reten
     case MISS_UNTAGGED_RECENTLY: return arena_printf(a, "had a tag within %s", rule->older_than);
     case MISS_USED: return arena_printf(a, "may have been used within %s", rule->unused_for);
     case MISS_IMPORTED:
-        return "rules from before the upgrade to 0.8.0 do not delete imported files. To include them, "
-               "remove the rule and add it again";
+        return "it was imported. To delete imported versions too, add \"include_imported\": true to the rule";
     case MISS_ORDER_UNKNOWN:
         return arena_printf(a,
                             "may be among the newest %lld: the order is unknown, because publication dates "

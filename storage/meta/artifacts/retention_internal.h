@@ -10,30 +10,22 @@
 
 /* --- retention.c --- */
 
-/* Fills t->rules and t->warnings. Needs t->repo_id, t->repo and t->type. */
-void retention_rules_load(struct meta_reader *r, struct arena *a, const json_t *rules, struct retention *t);
+/* Fills t->rules and t->warnings. Needs t->repo and t->type. */
+void retention_rules_load(struct arena *a, const json_t *rules, struct retention *t);
 
 /* --- retention_patterns.c --- */
 
 const char *glob_colon(const char *pattern); /* between an image's name and its tag; or NULL */
-bool glob_is_for_tags(const char *pattern);  /* TAG or NAME:TAG, and not a path */
+bool glob_is_for_tags(const char *pattern);  /* It can be read as TAG or NAME:TAG. */
 /* `value` is a pattern, a list of patterns, or NULL. Returns NULL after the last one. */
 const char *retention_pattern_at(const json_t *value, size_t index);
 
 /* True if `packages`, `versions`, `folders` and `untagged` all match, and `match` matches any file. */
 bool retention_is_in_scope(const struct retention_rule *rule, const struct retention_facts *f);
+/* The same, but a `match` that may be for tags counts in either meaning. Use it where a match keeps data. */
+bool retention_may_be_in_scope(const struct retention_rule *rule, const struct retention_facts *f);
 /* A file of the version that `match` does not select, or NULL. Signatures and checksums follow their
  * files. */
 const char *retention_unmatched_file(const struct retention_rule *rule, const struct retention_facts *f);
-
-/* --- retention_upgrade.c --- */
-
-/* False for a rule that the repository has had since before 0.8.0. */
-bool retention_rule_is_dated(struct meta_reader *r, struct arena *a, int64_t repo_id, const json_t *rule);
-/* True for a `match` that the repository has had since before patterns could match tags. */
-bool retention_pattern_is_old(struct meta_reader *r, int64_t repo_id, const char *pattern);
-/* Call these when the rules change, after the repository has got its row in `retention`. */
-void retention_patterns_note(struct txn *t, int64_t repo_id, const json_t *old_rules, const json_t *rules);
-void retention_dated_rules_note(struct txn *t, int64_t repo_id, const json_t *old_rules, const json_t *rules);
 
 #endif

@@ -3,8 +3,8 @@
  * (pantera/meta/artifacts/retention.h). There are two kinds of patterns:
  *
  *   selecting   `packages`, `versions`, `match` and `folders` each have one subject: package names, versions
- *               or paths. All that a rule has must match (retention_is_in_scope). In a hosted repository of
- *               images, a `match` like "TAG" or "NAME:TAG" is for tags.
+ *               or paths. All that a rule has must match (retention_is_in_scope). `match_on` can make
+ *               `match` a pattern for tags, as in "TAG" or "NAME:TAG".
  *   excepting   `except` can only keep data, so it matches any of those subjects, or a digest
  *               (retention_is_excepted).
  *
@@ -84,7 +84,7 @@ static bool package_is_selected(struct arena *a, const struct retention_rule *ru
         package_listed_name(rule->type, f->path, title, f->version_count ? f->versions[0] : "");
 
     for (size_t i = 0; (pattern = retention_pattern_at(rule->packages, i)); i++) {
-        if (rule->is_since_0_8 && text_matches(pattern, listed_name))
+        if (rule->matches_package_paths && text_matches(pattern, listed_name))
             return true;
         if (has_group ? text_matches(pattern, title) || strcmp(pattern, f->package) == 0
                       : package_matches(a, rule->type, pattern, title))
@@ -98,7 +98,7 @@ static bool version_is_selected(struct arena *a, const struct retention_rule *ru
 {
     const char *pattern;
 
-    if (rule->matches_tags) {
+    if (rule->match_on != MATCH_PATHS) {
         const char *reference =
             glob_colon(rule->match) ? arena_printf(a, "%s:%s", package, version) : version;
         if (!text_matches(rule->match, reference))
@@ -131,7 +131,7 @@ static bool is_companion(const char *type, const char *path)
 
 const char *retention_unmatched_file(const struct retention_rule *rule, const struct retention_facts *f)
 {
-    if (!rule->match || rule->matches_tags)
+    if (!rule->match || rule->match_on == MATCH_TAGS || (rule->match_on == MATCH_UNCLEAR && rule->protects))
         return NULL;
     if (!text_matches(rule->match, f->path))
         return f->path;
@@ -153,15 +153,15 @@ const char *retention_folder_of(struct arena *a, const struct retention_rule *ru
     return NULL;
 }
 
-bool retention_is_in_scope(const struct retention_rule *rule, const struct retention_facts *f)
+static bool all_patterns_match(const struct retention_rule *rule, const struct retention_facts *f)
 {
     struct arena a;
 
     if (rule->tagging != TAGGING_ANY && f->is_untagged != (rule->tagging == TAGGING_UNTAGGED))
         return false;
-    if (rule->match && !rule->matches_tags && !any_path_matches(rule->match, f))
+    if (rule->match && rule->match_on != MATCH_TAGS && !any_path_matches(rule->match, f))
         return false;
-    if ((rule->matches_tags || rule->versions) && f->version_count == 0)
+    if ((rule->match_on != MATCH_PATHS || rule->versions) && f->version_count == 0)
         return false;
     arena_init(&a);
     bool is_selected = (!rule->packages || package_is_selected(&a, rule, f)) &&
@@ -170,6 +170,23 @@ bool retention_is_in_scope(const struct retention_rule *rule, const struct reten
         is_selected = version_is_selected(&a, rule, f->package, f->versions[i]);
     arena_release(&a);
     return is_selected;
+}
+
+bool retention_may_be_in_scope(const struct retention_rule *rule, const struct retention_facts *f)
+{
+    struct retention_rule for_paths = *rule, for_tags = *rule;
+
+    for_paths.match_on = MATCH_PATHS;
+    for_tags.match_on = MATCH_TAGS;
+    return all_patterns_match(&for_paths, f) ||
+           (rule->match_on != MATCH_PATHS && all_patterns_match(&for_tags, f));
+}
+
+bool retention_is_in_scope(const struct retention_rule *rule, const struct retention_facts *f)
+{
+    if (rule->match_on == MATCH_UNCLEAR && rule->protects)
+        return retention_may_be_in_scope(rule, f);
+    return all_patterns_match(rule, f);
 }
 
 /* --- excepting --- */

@@ -71,15 +71,6 @@ const char *upstream_former_targets(struct meta_reader *r, struct arena *a, int6
     return text;
 }
 
-bool repository_predates_revalidation(struct meta_reader *r, int64_t repo_id)
-{
-    struct sql *q = sql_read(r, "SELECT value FROM counter WHERE name = 'last_repository_of_0_5'");
-    bool predates = !sql_row(q) || repo_id <= sql_int(q, 0);
-
-    sql_end(q);
-    return predates;
-}
-
 int fetch_claim_node(struct meta_reader *r, int64_t repo_id, const char *path, int64_t after_ms)
 {
     struct sql *q =

@@ -15,6 +15,7 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
+#include "storage/meta/repositories/spelled_out.h"
 
 /* --- reading --- */
 
@@ -212,6 +213,8 @@ enum err op_repo_restore(struct txn *t, const json_t *args, json_t **ret_result,
     enum err e = kept_repository_get(t, arg_int(args, "deletion_id", 0), &kept, why);
     if (e == OK)
         e = place_check(t, &kept, name, why);
+    if (e == OK)
+        e = spelled_out_restore_check(t, kept.deletion.repo_id, why);
     if (e != OK)
         return e;
     int64_t repo_id = kept.deletion.repo_id;
@@ -227,7 +230,7 @@ enum err op_repo_restore(struct txn *t, const json_t *args, json_t **ret_result,
     check(sql_run(t, "UPDATE deletion SET kept_files = 0 WHERE id = ?", kept.deletion.id) == OK);
     deletion_end(t, kept.deletion.id, DELETION_UNDONE);
     stats_add(t, repo_id, kept.deletion.files, kept.deletion.bytes);
-    retention_note_change(t, repo_id, NULL, kept.config); /* Its rules wait, as new ones do. */
+    retention_note_restore(t, repo_id, kept.config);
     webhooks_rename(t, kept.webhook_name, name);
     *ret_result = groups_rejoin(t, &kept, args);
     return OK;

@@ -395,6 +395,7 @@ void repository_discard(struct txn *t, int64_t repo_id)
     check(
         !sql_do(t, "INSERT INTO repo_sweep (repo_id, deleted_ms) VALUES (?, ?)", "ii", repo_id, txn_now(t)));
     repo_keys_drop(t, repo_id);
+    retention_drop(t, repo_id);
 }
 
 enum err op_repo_delete(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -417,7 +418,6 @@ enum err op_repo_delete(struct txn *t, const json_t *args, json_t **ret_result, 
         repository_discard(t, row.id);
     check(!sql_do(t, "DELETE FROM repository WHERE id = ?", "i", row.id));
     stats_drop(t, row.id);
-    retention_drop(t, row.id);
     members_rename(t, name, NULL);
     project_repo_renamed(t, name, NULL);
     webhooks_rename(t, name, NULL);

@@ -46,12 +46,30 @@ def test_a_late_file_does_not_displace_a_newer_version(site):
 
 
 def test_imported_versions_have_their_original_dates(site):
-    site.create("file", retention=[{"older_than": "25d"}])
+    site.create("file", retention=[IMPORTED | {"older_than": "25d"}])
     site.run()  # Later runs read only what has changed.
     for version, days in (("10", 20), ("11", 10), ("8", 40), ("9", 30)):
         import_aged(site.client, site.repo, tool(version), days)
-    assert going(site, {"keep_versions": 2}) == going(site, {"older_than": "25d"}) == {"8", "9"}
+    for limit in ({"keep_versions": 2}, {"older_than": "25d"}):
+        assert going(site, IMPORTED | limit) == {"8", "9"}
     assert site.run()["progress"]["versions"] == 2
+
+
+def test_a_rule_says_that_it_leaves_imported_versions_out(site):
+    site.create("file")
+    import_aged(site.client, site.repo, tool(1), 40)
+    rule = {"older_than": "25d"}
+    assert not going(site, rule) and '"include_imported": true' in reasons(site, rule)["1"]
+    assert '"include_imported": true' in site.preview(rule)["warnings"][0]
+    assert site.preview(rule | {"include_imported": False})["warnings"] == []
+
+
+def test_packages_matches_paths_only_on_request(site):
+    site.create("file")
+    import_aged(site.client, site.repo, "nightly/setup.sh", 40)
+    rule = IMPORTED | {"older_than": "25d", "packages": ["nightly/*"]}
+    assert not going(site, rule) and '"package_paths": true' in site.preview(rule)["warnings"][0]
+    assert going(site, rule | {"package_paths": True}, key="path") == {"nightly/setup.sh"}
 
 
 @pytest.mark.parametrize("days", [None, 30], ids=["no dates", "equal dates"])
@@ -60,10 +78,11 @@ def test_versions_in_unknown_order_stay_until_newer_ones_arrive(site, days):
     for version in ("10", "8", "9"):
         import_aged(site.client, site.repo, tool(version), days)
     upload(site, tool(11))
-    assert not going(site, {"keep_versions": 2})
-    assert "the order is unknown" in reasons(site, {"keep_versions": 2})["10"]
+    rule = IMPORTED | {"keep_versions": 2}
+    assert not going(site, rule)
+    assert "the order is unknown" in reasons(site, rule)["10"]
     upload(site, tool(12))
-    assert going(site, {"keep_versions": 2}) == {"8", "9", "10"}
+    assert going(site, rule) == {"8", "9", "10"}
 
 
 def test_paths_apply_to_all_files_of_a_version(site, cli):
@@ -96,6 +115,7 @@ def test_protected_releases_stay_with_their_earlier_images(site):
         ImageSite([site.node], None).pull(name, reference)
 
 
+IMPORTED = {"include_imported": True}
 RELEASES = {"protect": True, "prerelease": False}
 
 

@@ -43,6 +43,24 @@ def run(admin, *rules):
     run_retention(admin, [admin.node])
 
 
+def for_tags(pattern):
+    return {"match": pattern, "match_on": "tags"}
+
+
+def test_a_pattern_that_can_mean_tags_or_paths_deletes_less_than_either(admin):
+    for name, tag in (("app", "pr-1"), ("app", "v1"), ("pr-tools", "v1"), ("pr-tools", "pr-2")):
+        push(admin, f"images/{name}", tag)
+    age(admin)
+    wait_for_time(admin)
+    rule = {"match": "pr-*", "older_than": "5d"}
+    assert going(admin, rule | {"match_on": "tags"}) == ["app:pr-1", "pr-tools:pr-2"]
+    assert going(admin, rule | {"match_on": "paths"}) == ["pr-tools:pr-2", "pr-tools:v1"]
+    assert going(admin, rule) == ["pr-tools:pr-2"]
+    (warning,) = admin.must("PATCH", REPO, {"repo": {"retention": [rule]}})["warnings"]
+    assert '"match_on": "tags"' in warning
+    assert going(admin, {"older_than": "5d"}, {"match": "pr-*", "protect": True}) == ["app:v1"]
+
+
 def test_patterns_match_tags_and_warn_if_they_cannot(admin):
     for name in ("app", "team/web"):
         for tag in ("pr-1", "v1"):
@@ -50,19 +68,19 @@ def test_patterns_match_tags_and_warn_if_they_cannot(admin):
     age(admin)
     wait_for_time(admin)
     reviews = ["app:pr-1", "team/web:pr-1"]
-    for keys, expected in (({"match": "pr-*"}, reviews), ({"match": "*:pr-[[:digit:]]"}, reviews),
+    for keys, expected in ((for_tags("pr-*"), reviews), (for_tags("*:pr-[[:digit:]]"), reviews),
                            ({"match": "*/_tags/pr-*"}, reviews), ({"except": ["v*"]}, reviews),
-                           ({"match": "app:pr-*"}, reviews[:1]), ({"match": "team/*:pr-*"}, reviews[1:]),
-                           ({"match": "app:*", "except": ["*:v1"]}, reviews[:1])):
+                           (for_tags("app:pr-*"), reviews[:1]), (for_tags("team/*:pr-*"), reviews[1:]),
+                           (for_tags("app:*") | {"except": ["*:v1"]}, reviews[:1])):
         assert going(admin, {"older_than": "5d"} | keys) == expected, keys
         assert preview(admin, {"older_than": "5d"} | keys)["warnings"] == []
     for pattern in ("^pr-.*$", "App:pr-*", "app@sha256:*", "team/web", "app:", "images/app:pr-*"):
-        rule = {"match": pattern, "older_than": "5d"}
+        rule = for_tags(pattern) | {"older_than": "5d"}
         saved = admin.must("PATCH", REPO, {"repo": {"retention": [rule]}})
         assert pattern in saved["warnings"][0] and pattern in preview(admin, rule)["warnings"][0]
         assert going(admin, rule) == []
     assert admin.api("PATCH", REPO, {"repo": {"retention": [{"except": ["v*"]}]}}).status == 400
-    run(admin, {"match": "pr-*", "older_than": "5d"})
+    run(admin, for_tags("pr-*") | {"older_than": "5d"})
     assert tags(admin, "images/app") == ["v1"]
     assert admin.must("GET", f"{REPO}/tag-history?package=app")["items"][0]["actor"] == "system"
 
@@ -79,7 +97,7 @@ def test_keep_versions_counts_the_builds_of_each_tag(admin):
     assert going(admin, {"keep_versions": 3, "except": ["main"]}) == []
     assert going(admin, {"older_than": "5d", "except": ["main", "dev"]}) == [f"app:{loose}"]
 
-    rule = {"match": "main", "keep_versions": 2}
+    rule = for_tags("main") | {"keep_versions": 2}
     assert [item["files"] for item in preview(admin, rule)["items"]] == [7, 7]  # index, 3 manifests, 3 layers
     run(admin, rule)
     stored = [call(admin, "HEAD", f"/v2/images/app/manifests/{digest}").status == 200
@@ -103,7 +121,7 @@ def test_a_kept_build_outlives_its_own_tag_until_newer_builds_displace_it(admin)
     builds = [build(number) for number in range(4)]
     age(admin)
     wait_for_time(admin)
-    rules = {"match": "sha-*", "older_than": "5d"}, {"match": "app:main", "keep_versions": 3}
+    rules = for_tags("sha-*") | {"older_than": "5d"}, for_tags("app:main") | {"keep_versions": 3}
     assert [item["files"] for item in preview(admin, *rules)["items"]].count(1) == 3
     run(admin, *rules)
     assert (tags(admin, "images/app"), stored()) == (["latest", "main"], [False, True, True, True])

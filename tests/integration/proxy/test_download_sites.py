@@ -9,7 +9,7 @@ import time
 import pytest
 
 from pantera import Client, wait_until
-from upgrades import TODAY, replace, run_release
+from upgrades import PREVIOUS, TODAY, replace, run_release, wait_state
 from upstream import Upstream
 
 PAGE = b'<html><body><a href="1.11.4/">1.11.4/</a></body></html>'
@@ -257,10 +257,12 @@ def test_a_proxy_from_0_5_0_behaves_as_before_even_after_it_is_saved_again(make_
         up.files.update({"a/tool": b"v1", "a/tool?x": b"query", "a/": PAGE})
         up.headers["a/tool"] = {"Cache-Control": "no-cache"}
         node.start().admin().must("PUT", "/repositories/old", config)
-        replace(node, TODAY)
+        replace(node, PREVIOUS.program)
+        wait_state(node.admin(), "done")
+        replace(node, TODAY, hold=True)
         admin = node.admin()
+        admin.must("PUT", "/repositories/new", config)
         for repo in ("old", "new"):
-            admin.must("PUT", f"/repositories/{repo}", config)
             admin.get(f"/{repo}/a/tool")
             admin.get(f"/{repo}/?limit=1")
         up.files["a/tool"] = b"v2"
@@ -270,5 +272,12 @@ def test_a_proxy_from_0_5_0_behaves_as_before_even_after_it_is_saved_again(make_
 
         assert responses("old") == [b"v1", b"v1", b"a/tool\n"]
         assert responses("new") == [b"v2", b"query", PAGE]
-        admin.must("PATCH", "/repositories/old", {"repo": {"revalidation": "http", "site_urls": "forward"}})
+
+        replace(node, TODAY)
+        admin = node.admin()
+        wait_state(admin, "done")
+        assert responses("old") == [b"v1", b"v1", b"a/tool\n"]
+        stored = [admin.must("GET", f"/repositories/{repo}")["repo"] for repo in ("old", "new")]
+        assert stored == [config["repo"] | {"revalidation": "never", "site_urls": "ignore"}, config["repo"]]
+        admin.must("PUT", "/repositories/old", config)
         assert responses("old") == [b"v2", b"query", PAGE]

@@ -28,21 +28,26 @@ enum maturity { MATURITY_NONE, MATURITY_RELEASE, MATURITY_PRERELEASE };
 
 enum tagging { TAGGING_ANY, TAGGING_TAGGED, TAGGING_UNTAGGED };
 
+/* What `match` is compared with. It is unclear if a rule for images has no `match_on`, and its pattern can
+ * be read both ways. Such a rule deletes what matches in both meanings, and protects what matches in one. */
+enum match_subject { MATCH_PATHS, MATCH_TAGS, MATCH_UNCLEAR };
+
 struct retention_rule {
-    unsigned number;                     /* its position in the configuration, from 1 */
-    const char *type;                    /* of the repository */
-    const char *match;                   /* pattern for the paths of the version's files; NULL: any */
-    bool matches_tags;                   /* `match` is for the tags of images instead */
+    unsigned number;   /* its position in the configuration, from 1 */
+    const char *type;  /* of the repository */
+    const char *match; /* pattern for the paths of the version's files; NULL: any */
+    enum match_subject match_on;
     const json_t *packages, *versions;   /* lists of patterns for the names that users see; NULL: any */
     const json_t *except;                /* patterns for what the rule leaves alone, or NULL */
     const char *older_than, *unused_for; /* as configured, or NULL */
     int64_t older_ms, unused_ms;
-    int64_t keep_versions;  /* 0: no matter how many versions are newer */
-    enum maturity maturity; /* from the key `prerelease`; NONE: any */
-    enum tagging tagging;   /* from the key `untagged` */
-    const char *folders;    /* pattern for folders that each count as one version, or NULL */
-    bool protects;          /* it deletes nothing, and keeps what it matches from all other rules */
-    bool is_since_0_8;      /* false: it was saved earlier, and keeps its meaning (retention_upgrade.c) */
+    int64_t keep_versions;      /* 0: no matter how many versions are newer */
+    enum maturity maturity;     /* from the key `prerelease`; NONE: any */
+    enum tagging tagging;       /* from the key `untagged` */
+    const char *folders;        /* pattern for folders that each count as one version, or NULL */
+    bool protects;              /* it deletes nothing, and keeps what it matches from all other rules */
+    bool includes_imported;     /* false: it keeps the versions that were imported with their dates */
+    bool matches_package_paths; /* `packages` also matches the path of a generic file without a version */
 };
 
 struct retention {

@@ -46,8 +46,6 @@ int64_t upstream_lifetime_get(struct meta_reader *r, int64_t repo_id, const char
 const char *upstream_former_targets(struct meta_reader *r, struct arena *a, int64_t repo_id,
                                     const char *path);
 int64_t upstream_purge_serial(struct meta_reader *r, int64_t repo_id); /* Each purge raises it. */
-/* True if the repository was created before the cluster's upgrade to 0.6.0 was complete. */
-bool repository_predates_revalidation(struct meta_reader *r, int64_t repo_id);
 /* The result is the node whose claim lasts beyond `after_ms`, or 0. */
 int fetch_claim_node(struct meta_reader *r, int64_t repo_id, const char *path, int64_t after_ms);
 enum { CLAIM_OF_NO_NODE = -1 }; /* No restart ends such a claim. */

@@ -31,6 +31,9 @@ const char *repository_aad(struct arena *a, int64_t id);
 enum err repo_name_check_for(const char *type, const char *name, struct why *why);
 /* NOT_FOUND. */
 enum err repository_get(struct meta_reader *r, struct arena *a, const char *name, struct repository_row *ret);
+/* row->config, plus the keys that an unfinished upgrade will add to it. */
+const char *repository_config_in_effect(struct meta_reader *r, struct arena *a,
+                                        const struct repository_row *row);
 const char *repository_name_of(struct meta_reader *r, struct arena *a, int64_t id); /* or NULL */
 /* Lists repositories whose type and name contain these substrings, by name. NULL: any; ASCII
  * case is ignored. Strings are valid until `each` returns. */

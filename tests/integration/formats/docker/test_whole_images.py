@@ -13,7 +13,8 @@ from pantera import wait_until
 from upgrades import TODAY, run_release
 
 APP = "images/app"
-COMMITS, BUILDS = {"match": "*:sha-*", "older_than": "7d"}, {"match": "app:prod", "keep_versions": 10}
+COMMITS = {"match": "*:sha-*", "match_on": "tags", "older_than": "7d"}
+BUILDS = {"match": "app:prod", "match_on": "tags", "keep_versions": 10}
 
 
 class AgingImageSite(ImageSite):
@@ -81,7 +82,8 @@ def test_what_a_run_has_kept_outlives_the_rules(make_node, tmp_path, release):
     for image in deployed:
         site.pull(APP, image.digest)
     site.wait(0)
-    site.retain(COMMITS, BUILDS)
+    site.retain(*({key: value for key, value in rule.items() if key != "match_on" or not release}
+                  for rule in (COMMITS, BUILDS)))
     assert tags(site.client, APP) == ["prod"] and bool(site.marks()) == bool(release)
 
     site.configure(retention=[])
