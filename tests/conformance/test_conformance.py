@@ -10,6 +10,7 @@ import pytest
 
 from drivers import FORMATS, TEXT
 from pantera import PASSWORD, ROOT, figure_of, import_file, wait_until
+from paused_upload import wait_until_admitted
 
 DEFAULT_CONDITION = "one node"
 every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
@@ -335,11 +336,13 @@ def test_a_repository_of_the_same_name_gets_nothing_of_an_old_upload(place, kind
     """The repository is deleted and made again while an upload is under way, which belongs to the old one."""
     repo, package = place.repository(kind), kind.packages[0]
     method, path, body, headers = kind.requests(place.admin, repo, package, "1.0.0", "x" * 1000)[-1]
-    headers = {"Host": "localhost", "Content-Length": len(body),
+    headers = {"Host": "localhost", "Content-Length": len(body), "Expect": "100-continue",
                "Authorization": place.admin.clients[0].authorization, **headers}
     head = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
     with socket.create_connection(("127.0.0.1", place.nodes[0].port), 30) as connection:
-        connection.sendall(f"{method} {path} HTTP/1.1\r\n{head}\r\n".encode() + body[:len(body) // 2])
+        connection.sendall(f"{method} {path} HTTP/1.1\r\n{head}\r\n".encode())
+        wait_until_admitted(connection)
+        connection.sendall(body[:len(body) // 2])
         place.admin.must("DELETE", f"/repositories/{repo}")
         place.admin.must("PUT", f"/repositories/{repo}", {"repo": {"type": kind.name, "storage": "default"}})
         connection.sendall(body[len(body) // 2:])

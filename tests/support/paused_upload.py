@@ -4,6 +4,13 @@
 import http.client
 
 
+def wait_until_admitted(connection):
+    """For a request with `Expect: 100-continue`. Sent bytes prove nothing, because another worker can answer
+    later requests before this one is read."""
+    response = connection.recv(1000)
+    assert response == b"HTTP/1.1 100 Continue\r\n\r\n", response
+
+
 class PausedUpload:
     def __init__(self, client, path, data, pause_at, chunked=False):
         self.rest, self.chunked = memoryview(data)[pause_at:], chunked
@@ -14,7 +21,9 @@ class PausedUpload:
             self.connection.putheader("Transfer-Encoding", "chunked")
         else:
             self.connection.putheader("Content-Length", str(len(data)))
+        self.connection.putheader("Expect", "100-continue")
         self.connection.endheaders()
+        wait_until_admitted(self.connection.sock)
         self.send(memoryview(data)[:pause_at])
 
     def send(self, data):

@@ -8,6 +8,7 @@ import threading
 import pytest
 
 from pantera import PASSWORD, USER, Client, figure, scale
+from paused_upload import PausedUpload
 
 MIB = 1 << 20
 
@@ -165,13 +166,7 @@ def test_upload_that_breaks_off_leaves_nothing(make_node):
     c = node.admin()
     c.put_repo("r")
     c.put("/r/keep", b"k")
-    conn = c.connection(node.port)
-    conn.putrequest("PUT", "/r/broken")
-    conn.putheader("Authorization", c.authorization)
-    conn.putheader("Content-Length", str(8 * MIB))
-    conn.endheaders()
-    conn.send(os.urandom(3 * MIB))
-    c.close()
+    PausedUpload(c, "/r/broken", os.urandom(8 * MIB), 3 * MIB).connection.close()
     c.get("/r/broken", 404)
     blobs = os.path.join(node.data, "blobs", "blobs")
 
