@@ -91,7 +91,8 @@ function(folder name dir)
   target_link_libraries(${name} PUBLIC ${ARGN})
 endfunction()
 
-folder(base src/base PkgConfig::libuv PkgConfig::jansson PkgConfig::openssl PkgConfig::libsodium Threads::Threads)
+folder(base src/base PkgConfig::libuv PkgConfig::jansson PkgConfig::openssl PkgConfig::libsodium
+  PkgConfig::libcurl Threads::Threads)
 folder(sandbox src/sandbox base PkgConfig::libseccomp)
 folder(config src/config base PkgConfig::yaml_0_1)
 folder(parse src/parse sandbox PkgConfig::expat PkgConfig::md4c PkgConfig::md4c_html)

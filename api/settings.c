@@ -11,6 +11,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/base/url.h"
 #include "pantera/meta/advisories/advisory.h"
 #include "pantera/meta/downloads/record.h"
 #include "pantera/meta/policy/cooldown.h"
@@ -257,9 +258,8 @@ static bool urls_good(const struct row *row, const json_t *urls)
 
     arena_init(&a);
     for (size_t i = 0; good && i < json_array_size(urls); i++) {
-        const char *text = json_string_value(json_array_get(urls, i)),
-                   *host = text ? strstr(text, "://") : NULL;
-        good = host && strchr(host + strlen("://"), '/') && *path_file_name(text) && !strpbrk(text, "?# ") &&
+        const char *text = json_string_value(json_array_get(urls, i));
+        good = *url_parts(&a, text).path && *path_file_name(text) && !strpbrk(text, "?# ") &&
                client_url(&a, NULL, text, &url, NULL) == OK;
     }
     arena_release(&a);

@@ -9,6 +9,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/digest.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 
 #define UNVERIFIED_CLAIM_MS (24LL * 3600 * 1000) /* after this, another service can claim the host */
 #define CHALLENGE_PATH "/.well-known/denia-challenge/"
@@ -30,24 +31,22 @@ static bool hostname_is_valid(const char *hostname)
     }
 }
 
-/* `place` is a URL, or HOST=REPOSITORY; or NULL. */
-static bool has_host(const char *place, const char *hostname)
-{
-    const char *host = place && strstr(place, "://") ? strstr(place, "://") + strlen("://") : place;
-
-    return host && strcspn(host, ":/=") == strlen(hostname) &&
-           strncasecmp(host, hostname, strlen(hostname)) == 0;
-}
-
 static bool is_panteras_host(struct flow *f, const char *hostname)
 {
     const struct config *config = f->worker->config;
+    const char *const urls[] = { config->base_url, config->console_url, f->config->registry_url,
+                                 f->config->api_url };
+    size_t length = strlen(hostname);
 
-    for (size_t i = 0; config->root_hosts && config->root_hosts[i]; i++)
-        if (has_host(config->root_hosts[i], hostname))
+    for (size_t i = 0; config->root_hosts && config->root_hosts[i]; i++) {
+        const char *entry = config->root_hosts[i]; /* HOST=REPOSITORY */
+        if (strcspn(entry, ":/=") == length && strncasecmp(entry, hostname, length) == 0)
             return true;
-    return has_host(config->base_url, hostname) || has_host(config->console_url, hostname) ||
-           has_host(f->config->registry_url, hostname) || has_host(f->config->api_url, hostname);
+    }
+    for (size_t i = 0; i < sizeof urls / sizeof *urls; i++)
+        if (urls[i] && strcasecmp(url_parts(&f->scratch, urls[i]).host, hostname) == 0)
+            return true;
+    return false;
 }
 
 /* The project to which meta.hosting.domains gives the host, or NULL. The longest domain decides. */

@@ -8,6 +8,7 @@
 #include "api/hosting/hosting.h"
 #include "pantera/auth/project.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "pantera/image.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789._-/"
@@ -25,7 +26,7 @@ const char *registry_url(const struct flow *f)
 
 const char *registry_host(const struct flow *f)
 {
-    return strstr(registry_url(f), "://") + strlen("://");
+    return url_after_scheme(registry_url(f));
 }
 
 /* --- references --- */
@@ -97,7 +98,8 @@ static const char *endpoint_of(struct flow *f, const char *registry)
         return "";
     json_t *config = flow_json(f, json_read(row.config, strlen(row.config), 0, NULL));
     const char *url = text_at(json_array_get(value_at(config, "repo.remotes"), 0), "url");
-    return strstr(url, "://") ? strstr(url, "://") + strlen("://") : "";
+    const char *endpoint = url_after_scheme(url);
+    return endpoint ? endpoint : "";
 }
 
 static bool is_readable(struct flow *f, const char *image)

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "api/hosting/hosting.h"
+#include "pantera/base/url.h"
+#include "pantera/base/url_mask.h"
 
 enum { TEXT_BYTES_MAX = 1024 };
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -121,11 +123,12 @@ static bool git_url_is_valid(const char *url)
 
 void git_source_check(struct flow *f, const char *repo_url, const char *git_ref)
 {
-    const char *host = strstr(repo_url, "://");
+    const char *credentials;
 
+    url_without_credentials(&f->scratch, repo_url, &credentials);
     if (!git_url_is_valid(repo_url))
         flow_error(f, ERR_BAD_REQUEST, "'repo_url' must look like https://HOST/PATH or git@HOST:PATH");
-    else if (*repo_url == 'h' && host && memchr(host + 3, '@', strcspn(host + 3, "/")))
+    else if (credentials && url_is_web(repo_url))
         flow_error(f, ERR_BAD_REQUEST,
                    "'repo_url' must not contain credentials, because project viewers can see the URL; use "
                    "SSH with a deploy key");

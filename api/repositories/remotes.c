@@ -15,6 +15,7 @@
 #include "api/repositories/repositories.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "pantera/format/clients.h"
 #include "pantera/meta/secret.h"
 #include "pantera/upstream/trial.h"
@@ -244,8 +245,7 @@ static void missing_ends_warn(struct arena *a, const json_t *repo, json_t *warni
 
     json_array_foreach (json_object_get(repo, "remotes"), i, remote) {
         const char *url = upstream_url_tidy(a, json_get_text(remote, "url"));
-        const char *path = strchrnul(strstr(url, "://") + strlen("://"), '/');
-        if (layout->expects_end && !strstr(path, layout->usual_end + 1))
+        if (layout->expects_end && !strstr(url_parts(a, url).rest, layout->usual_end + 1))
             json_array_append_new(warnings,
                                   json_sprintf("%s may be incomplete; URLs for this format usually end in %s",
                                                url, layout->usual_end));

@@ -17,6 +17,8 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
+#include "pantera/base/url_mask.h"
 #include "pantera/meta/accounts/token.h"
 #include "pantera/meta/policy/advisory_rule.h"
 #include "pantera/meta/policy/notation.h"
@@ -265,10 +267,11 @@ static void explained(struct http_request *req, int status, const void *body, si
 /* The path and query of a URL; also of one without scheme and host. */
 static const char *path_of(struct http_request *req, const char *url)
 {
-    const char *scheme = strstr(url, "://"), *sub_path = public_address(req, PUBLIC_REPOSITORIES).path;
+    const char *sub_path = public_address(req, PUBLIC_REPOSITORIES).path;
+    struct url_parts parts = url_parts(&req->arena, url_without_credentials(&req->arena, url, NULL));
 
-    if (scheme && scheme < url + strcspn(url, "/?#")) {
-        url = scheme + 3 + strcspn(scheme + 3, "/?#");
+    if (parts.is_valid) {
+        url = parts.rest;
         if (strncmp(url, sub_path, strlen(sub_path)) == 0 && url[strlen(sub_path)] == '/')
             url += strlen(sub_path);
     }

@@ -10,6 +10,7 @@
 #include "pantera/auth/patterns.h"
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
+#include "pantera/base/url.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
@@ -62,7 +63,7 @@ static const char *message_package(struct arena *a, const char *text)
 static const char *message_url(const char *text)
 {
     for (const char *at = strstr(text, "http"); at; at = strstr(at + 1, "http"))
-        if (strncmp(at, "http://", 7) == 0 || strncmp(at, "https://", 8) == 0)
+        if (url_is_web(at))
             return at;
     return NULL;
 }

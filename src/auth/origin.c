@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "pantera/base/url.h"
 #include "src/auth/internal.h"
 
 /* The length without the default port, which browsers leave out of Origin, but other programs may
@@ -32,8 +33,12 @@ static bool origin_is_ours(const char *origin, const char *host, const char *bas
     size_t length = strlen(origin);
     if (same_authority(origin, length, host, strlen(host), https))
         return true;
-    const char *base = base_url ? strstr(base_url, "://") : NULL;
-    return base && same_authority(origin, length, base + 3, strcspn(base + 3, "/"), https);
+    struct arena a;
+    arena_init(&a);
+    const char *base = url_parts(&a, base_url).authority;
+    bool is_ours = same_authority(origin, length, base, strlen(base), https);
+    arena_release(&a);
+    return is_ours;
 }
 
 bool auth_own_page(const struct auth *a, const struct http_request *req)

@@ -5,6 +5,8 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "pantera/base/url.h"
+
 const char *url_mask(struct arena *a, const char *url)
 {
     const char *host = url + strspn(url, "abcdefghijklmnopqrstuvwxyz");
@@ -61,6 +63,19 @@ bool url_has_credentials(const char *url)
     const char *separator = strstr(url, "://");
 
     return separator && credentials_end(separator + strlen("://"));
+}
+
+const char *url_without_credentials(struct arena *a, const char *url, const char **ret_credentials)
+{
+    const char *address = url_after_scheme(url);
+    const char *start = address ? address : url;
+    const char *end = memrchr(start, '@', strcspn(start, "/"));
+
+    if (ret_credentials)
+        *ret_credentials = end ? arena_strndup(a, start, (size_t)(end - start)) : NULL;
+    if (!end)
+        return url;
+    return arena_printf(a, "%.*s%s", (int)(start - url), url, end + 1);
 }
 
 void url_credentials_mask(char *text)

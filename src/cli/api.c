@@ -5,6 +5,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
+#include "pantera/base/url.h"
 #include "src/cli/cli.h"
 
 #define API_PREFIX "api/v1/"
@@ -94,7 +95,7 @@ int cli_api(struct cli *cli, int argc, char **argv)
 {
     struct cli_request request = { .method = method_read(cli), .path = path_read(&cli->arena, argv[0]) };
 
-    if (strstr(argv[0], "://") && !memchr(argv[0], '?', (size_t)(strstr(argv[0], "://") - argv[0]))) {
+    if (url_after_scheme(argv[0])) {
         cli_say("give only the path, such as /api/v1/repositories. To choose the server, use --url");
         return CLI_USAGE;
     }

@@ -5,6 +5,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
+#include "pantera/base/url.h"
 #include "pantera/format.h"
 #include "src/cli/list/list.h"
 
@@ -180,7 +181,7 @@ int cli_block_add(struct cli *cli, int argc, char **argv)
                 what);
         return CLI_USAGE;
     }
-    bool is_url = strncmp(colon, "://", 3) == 0 && strncmp(what, "pkg:", 4) != 0;
+    bool is_url = url_after_scheme(what) && strncmp(what, "pkg:", 4) != 0;
     json_t *body = block_body(cli, versions_joined(cli));
     json_object_set_new(body,
                         strncmp(what, "sha256:", 7) == 0 ? "digest"

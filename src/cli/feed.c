@@ -10,6 +10,8 @@
 #include "pantera/archive.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
+#include "pantera/base/url_mask.h"
 #include "pantera/format/osv.h"
 #include "src/cli/cli.h"
 
@@ -102,7 +104,7 @@ static void archive_import(struct feed *f, const char *source)
     static const struct archive_limits limits = { .members = 10000000,
                                                   .unpacked_bytes = 64ll << 30,
                                                   .any_time = true };
-    bool remote = strstr(source, "://") != NULL;
+    bool remote = url_after_scheme(source) != NULL;
     FILE *file = remote ? tmpfile() : fopen(source, "re");
     struct why why = { "" };
     if (!file) {
@@ -217,13 +219,10 @@ int cli_block_import(struct cli *cli, int argc, char **argv)
 /* Every reader of a finding sees its source, so the name has no credentials, query or local folders. */
 static const char *source_name(struct arena *a, const char *place)
 {
-    const char *host = strstr(place, "://");
-
-    if (!host)
+    if (!url_after_scheme(place))
         return basename(arena_strdup(a, place));
-    host += strlen("://");
-    const char *at = memrchr(host, '@', strcspn(host, "/")), *rest = at ? at + 1 : host;
-    return arena_printf(a, "%.*s%.*s", (int)(host - place), place, (int)strcspn(rest, "?#"), rest);
+    const char *url = url_without_credentials(a, place, NULL);
+    return arena_strndup(a, url, strcspn(url, "?#"));
 }
 
 int cli_advisory_import(struct cli *cli, int argc, char **argv)

@@ -9,6 +9,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "src/cli/cli.h"
 
 /* --- finding the API --- */
@@ -48,7 +49,7 @@ static int parents_try(struct cli *cli, const char *url, int (*attempt)(struct c
 {
     size_t length = strcspn(url, "?#");
     length -= url[length - 1] == '/';
-    const char *host = strstr(url, "://") + 3;
+    const char *host = url_after_scheme(url);
     int code = attempt(cli, arena_strndup(&cli->arena, url, length));
     while (code == CLI_NOT_FOUND && url + --length > host)
         if (url[length] == '/')
@@ -68,15 +69,16 @@ static const char *with_scheme(struct cli *cli, const char *address)
 {
     const char *host = arena_strndup(&cli->arena, address, strcspn(address, ":/"));
     bool local = !strchr(address, '@') && (strcmp(host, "localhost") == 0 || strcmp(host, "127.0.0.1") == 0);
-    return strstr(address, "://") ? address
-                                  : arena_printf(&cli->arena, "%s://%s", local ? "http" : "https", address);
+    return url_after_scheme(address)
+               ? address
+               : arena_printf(&cli->arena, "%s://%s", local ? "http" : "https", address);
 }
 
 const char *cli_base_url(struct cli *cli, const char *address)
 {
     static const char *const tails[] = { "/console", "/.console", "/api/v1" };
     char *url = arena_strdup(&cli->arena, with_scheme(cli, address));
-    for (char *at = strstr(url, "://") + 3; (at = strchr(at, '/')); at++)
+    for (char *at = url + (url_after_scheme(url) - url); (at = strchr(at, '/')); at++)
         for (size_t i = 0; i < sizeof tails / sizeof *tails; i++)
             if (strncmp(at, tails[i], strlen(tails[i])) == 0 && strchr("/?#", at[strlen(tails[i])])) {
                 *at = '\0';

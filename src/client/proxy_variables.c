@@ -7,19 +7,19 @@
 #include <string.h>
 
 #include "pantera/base/strbuf.h"
+#include "pantera/base/url.h"
 #include "private.h"
 
 /* A host name has no '@', so the credentials end at the last one, whatever characters they contain. */
 static const char *credentials_encode(struct arena *a, const char *value)
 {
     const char *end = strrchr(value, '@');
-    const char *start =
-        value + strspn(value, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789");
+    const char *address = url_after_scheme(value);
+    const char *start = address ? address : value;
     struct strbuf url = strbuf_in(a);
 
     if (!end)
         return value;
-    start = strncmp(start, "://", strlen("://")) == 0 ? start + strlen("://") : value;
     strbuf_printf(&url, "%.*s", (int)(start - value), value);
     for (const char *at = start; at < end; at++) {
         if (isalnum((unsigned char)*at) || strchr("-._~:%", *at))

@@ -15,6 +15,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/loop.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "src/config/keys.h"
 
 extern char **environ;
@@ -103,7 +104,7 @@ static enum err check_base_path(struct build *b, struct why *why)
     if (repo_name_reserved(first) || strcmp(first, "console") == 0)
         return fail(why, ERR_BAD_REQUEST, "%s: Pantera reserves the paths under /%s; choose another path",
                     blame(b, "meta.base_path"), first);
-    if (c->base_url && !strchr(strstr(c->base_url, "://") + strlen("://"), '/'))
+    if (c->base_url && !*url_parts(&b->arena, c->base_url).path)
         c->base_url = arena_printf(&b->arena, "%s%s", c->base_url, c->base_path);
     return OK;
 }

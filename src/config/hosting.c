@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/url.h"
 #include "src/config/keys.h"
 
 #define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789"
@@ -76,7 +77,7 @@ enum err hosting_complete(struct build *b, struct why *why)
                     "hosting requires a valid namespace name in meta.hosting.build_namespace");
     if (h->access_log_namespace && !is_namespace(h->access_log_namespace))
         return fail(why, ERR_BAD_REQUEST, "meta.hosting.access_log_namespace is not a valid namespace name");
-    if (!h->registry_url || strchr(strstr(h->registry_url, "://") + strlen("://"), '/'))
+    if (!h->registry_url || *url_parts(&b->arena, h->registry_url).path)
         return fail(why, ERR_BAD_REQUEST,
                     "hosting requires meta.hosting.registry_url, the URL that kubelets pull images from; it "
                     "must not include a path");

@@ -15,6 +15,7 @@
 #include "pantera/base/endpoint.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/base/url.h"
 
 enum { VALUE_MAX_BYTES = 8192, LIST_MOST = 64 };
 #define NAME_BYTES "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
@@ -35,10 +36,12 @@ static bool number_parse(const char *text, long long *ret)
 
 static bool url_valid(const char *text)
 {
-    const char *host = strncmp(text, "http://", 7) == 0    ? text + 7
-                       : strncmp(text, "https://", 8) == 0 ? text + 8
-                                                           : NULL;
-    return host && *host && *host != '/' && !strpbrk(text, " ?#@\\");
+    struct arena a;
+
+    arena_init(&a);
+    bool is_valid = url_is_web(text) && url_parts(&a, text).is_valid && !strpbrk(text, " ?#@\\");
+    arena_release(&a);
+    return is_valid;
 }
 
 static bool is_number(enum kind kind)

@@ -8,6 +8,7 @@
 
 #include "conn.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/url.h"
 #include "pantera/base/url_mask.h"
 
 enum { SECRET_MIN = 16, ERROR_BODY_MAX = 8192 };
@@ -74,15 +75,14 @@ void record_member(struct http_request *req, const char *member, const char *cac
 /* Keeps only the origin, because some registries have a token in their path. */
 void record_upstream(struct http_request *req, const char *url)
 {
-    const char *host = url ? strstr(url, "://") : NULL;
+    struct arena scratch; /* a slow download reports its upstream many times */
 
-    if (!host)
-        return;
-    host += strlen("://");
-    size_t length = (size_t)(host - url) + strcspn(host, "/?#");
-    const char *known = req->record.upstream;
-    if (!known || strlen(known) != length || memcmp(known, url, length) != 0)
-        req->record.upstream = urls_strip(arena_strndup(&req->arena, url, length));
+    arena_init(&scratch);
+    struct url_parts parts = url_parts(&scratch, url);
+    const char *origin = arena_printf(&scratch, "%s://%s", parts.scheme, parts.authority);
+    if (parts.is_valid && (!req->record.upstream || strcmp(req->record.upstream, origin) != 0))
+        req->record.upstream = arena_strdup(&req->arena, origin);
+    arena_release(&scratch);
 }
 
 /* W3C Trace Context: version, trace id, parent id and flags, in hexadecimal digits. */

@@ -14,6 +14,7 @@
 #include "pantera/base/ids.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "pantera/client/stream.h"
 #include "pantera/websocket.h"
 #include "token.h"
@@ -236,9 +237,7 @@ void kube_exec_cancel(struct kube_exec *x)
 
 static void upgrade_request_write(struct kube_exec_private *p)
 {
-    const char *scheme_end = strstr(p->api.url, "://");
-    const char *host = scheme_end ? scheme_end + strlen("://") : p->api.url;
-    int host_length = (int)strcspn(host, "/");
+    struct url_parts server = url_parts(&p->arena, p->api.url);
     unsigned char nonce[16];
 
     random_bytes(nonce, sizeof nonce);
@@ -246,14 +245,14 @@ static void upgrade_request_write(struct kube_exec_private *p)
     p->accept = websocket_accept(&p->arena, key);
     p->request = arena_printf(&p->arena,
                               "GET %s%s&stdin=true&stdout=true&tty=true HTTP/1.1\r\n"
-                              "Host: %.*s\r\n"
+                              "Host: %s\r\n"
                               "Authorization: Bearer %s\r\n"
                               "Connection: Upgrade\r\n"
                               "Upgrade: websocket\r\n"
                               "Sec-WebSocket-Version: 13\r\n"
                               "Sec-WebSocket-Key: %s\r\n"
                               "Sec-WebSocket-Protocol: v5.channel.k8s.io, v4.channel.k8s.io\r\n\r\n",
-                              host + host_length, p->exec->path, host_length, host, p->token, key);
+                              server.path, p->exec->path, server.authority, p->token, key);
 }
 
 static void token_read(struct work *work)

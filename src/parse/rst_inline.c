@@ -6,6 +6,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "pantera/parse/markdown.h"
 #include "src/parse/rst.h"
 
@@ -233,7 +234,7 @@ static bool span_find(struct inline_reader *r, const char *at, struct markup *re
 
 static bool address_find(const char *at, struct markup *ret)
 {
-    if (strncmp(at, "https://", 8) != 0 && strncmp(at, "http://", 7) != 0)
+    if (!url_is_web(at))
         return false;
     const char *end = at + strcspn(at, " \n<>\"`");
     while (strchr(".,;!?)]'", end[-1]))

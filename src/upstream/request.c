@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "pantera/base/strbuf.h"
+#include "pantera/base/url.h"
 #include "private.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
@@ -605,7 +606,7 @@ static enum err urls_read(struct upstream_private *p, struct why *why)
     p->remote_url = remote.text;
     if (names_document(&p->arena, r->remote->url, path))
         path = r->remote->url;
-    else if (strncmp(path, "http://", 7) != 0 && strncmp(path, "https://", 8) != 0)
+    else if (!url_is_web(path))
         path = arena_printf(&p->arena, "%s%s%s", r->remote->url,
                             *path && *path != '/' && *path != '?' ? "/" : "", path);
     if ((e = client_url(&p->arena, NULL, path, &p->url, why)))

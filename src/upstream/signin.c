@@ -5,6 +5,7 @@
  * send the right token at once. */
 #include <string.h>
 
+#include "pantera/base/url.h"
 #include "private.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
@@ -294,7 +295,7 @@ static bool challenge_find(struct upstream_private *p)
     const char *value;
     size_t at = 0;
     while (p->call.status == 401 && (value = client_header_next(&p->call, "www-authenticate", &at)))
-        if (challenge_parse(&p->arena, value, &found) && strstr(found.realm, "://")) {
+        if (challenge_parse(&p->arena, value, &found) && url_after_scheme(found.realm)) {
             p->challenge = found;
             return true;
         }

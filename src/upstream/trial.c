@@ -14,6 +14,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "private.h"
 
 enum { CANDIDATES = 3, HEAD_BYTES = KIB(64), TRIAL_MS = 15000, BRIEF_MS = 2000 };
@@ -69,16 +70,17 @@ const char *upstream_url_tidy(struct arena *a, const char *pasted)
     size_t length = strlen(pasted);
     while (length && (isspace((unsigned char)pasted[length - 1]) || pasted[length - 1] == '/'))
         length--;
-    return arena_printf(a, "%s%.*s", strstr(pasted, "://") || !length ? "" : "https://", (int)length, pasted);
+    return arena_printf(a, "%s%.*s", url_after_scheme(pasted) || !length ? "" : "https://", (int)length,
+                        pasted);
 }
 
 /* Returns `url` up to `segments` ("/dists"), or NULL if its path does not have them. */
 static const char *url_before(struct arena *a, const char *url, const char *segments)
 {
-    const char *path = strchr(strstr(url, "://") + strlen("://"), '/');
+    const char *path = url_parts(a, url).rest;
     size_t length = strlen(segments);
 
-    for (const char *at = path; at && (at = strstr(at, segments)); at++)
+    for (const char *at = path; (at = strstr(at, segments)); at++)
         if (!at[length] || at[length] == '/')
             return arena_strndup(a, url, (size_t)(at - url));
     return NULL;

@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "pantera/worker.h"
 
 /* The length of "host:port" without the port. The colons of an IPv6 address are inside brackets. */
@@ -38,11 +39,10 @@ static struct public_address address_make(struct http_request *req, const char *
 /* `length`: of the part of `configured` that counts. */
 static struct public_address address_of_url(struct arena *a, const char *configured, size_t length)
 {
-    const char *url = arena_strndup(a, configured, length), *host = strstr(url, "://") + strlen("://");
-    const char *path = host + strcspn(host, "/");
+    const char *url = arena_strndup(a, configured, length);
+    struct url_parts parts = url_parts(a, url);
 
-    return (struct public_address){ url, arena_strndup(a, host, (size_t)(path - host)), path,
-                                    ADDRESS_CONFIGURED };
+    return (struct public_address){ url, parts.authority, parts.path, ADDRESS_CONFIGURED };
 }
 
 /* False: the configuration does not name the address of this service. */

@@ -11,6 +11,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "pantera/client/libs3.h"
 
 enum { LINK_SECONDS = 60, LINK_SECONDS_MOST = 3600 };
@@ -91,11 +92,15 @@ static enum err check_prefix(const json_t *config, struct why *why)
 /* "http[s]://host[:port]" and at most a '/' after it. */
 bool bucket_origin_is_valid(const char *endpoint)
 {
-    const char *host = strncasecmp(endpoint, "https://", 8) == 0  ? endpoint + 8
-                       : strncasecmp(endpoint, "http://", 7) == 0 ? endpoint + 7
-                                                                  : "";
-    size_t n = strspn(host, MIXED ":[]");
-    return n > 0 && n <= 255 && (!host[n] || strcmp(host + n, "/") == 0);
+    struct arena a;
+
+    arena_init(&a);
+    struct url_parts parts = url_parts(&a, endpoint);
+    bool is_web = strcmp(parts.scheme, "http") == 0 || strcmp(parts.scheme, "https") == 0;
+    bool is_valid = is_web && !endpoint[strspn(endpoint, MIXED ":/[]")] && strlen(parts.authority) <= 255 &&
+                    strlen(parts.rest) <= strlen("/");
+    arena_release(&a);
+    return is_valid;
 }
 
 enum err s3_location_check(const json_t *config, struct why *why)

@@ -11,6 +11,7 @@
 #include "pantera/base/endpoint.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "pantera/meta/accounts/name_uses.h"
 #include "pantera/meta/secret.h"
 #include "pantera/upstream.h"
@@ -43,7 +44,8 @@ static unsigned kind_of(const json_t *remote)
 static const char *endpoint_of(const json_t *remote)
 {
     const char *url = json_string_value(json_object_get(remote, "url"));
-    return url && strstr(url, "://") ? strstr(url, "://") + 3 : "";
+    const char *endpoint = url ? url_after_scheme(url) : NULL;
+    return endpoint ? endpoint : "";
 }
 
 /* A registry's repository is created as PROJECT-NAME, but either repository can be renamed later. */

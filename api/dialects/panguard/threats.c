@@ -10,6 +10,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "pantera/meta/fleet/agent.h"
 #include "pantera/meta/policy/threat_label.h"
 #include "pantera/registry/search_job.h"
@@ -40,7 +41,7 @@ static enum err subject_of(struct arena *a, const char *value, json_t **ret, str
         *ret = json_in(a, json_pack("{s:s}", "digest", lower));
     else if (threat_address_read(a, lower))
         *ret = json_in(a, json_pack("{s:s}", THREAT_IP, lower));
-    else if (strstr(lower, "://"))
+    else if (url_after_scheme(lower))
         *ret = json_in(a, json_pack("{s:s}", "upstream", value));
     else if (is_domain(lower))
         *ret = json_in(a, json_pack("{s:s++}", "upstream", "https://", lower, "/"));
@@ -419,11 +420,13 @@ void panguard_feed_packages(struct http_request *req)
 /* Leaves out URLs with a path, because the rest of their domain is not blocked. */
 static void domain_line(const struct indicator *i, void *lines)
 {
-    const char *host = strstr(i->subject.key, "://") + 3;
-    int n = (int)strcspn(host, ":/");
+    struct arena a;
 
-    if (!host[n] || strcmp(host + n, "/") == 0)
-        json_array_append_new(lines, json_sprintf("%.*s", n, host));
+    arena_init(&a);
+    struct url_parts url = url_parts(&a, i->subject.key);
+    if (url.is_valid && !*url.port && (!*url.rest || strcmp(url.rest, "/") == 0))
+        json_array_append_new(lines, json_string(url.host));
+    arena_release(&a);
 }
 
 void panguard_feed_domains(struct http_request *req)

@@ -15,5 +15,8 @@ bool url_is_masked(struct arena *a, const char *url);
  * line passes through this function, because libraries and servers quote URLs in their messages. */
 void url_credentials_mask(char *text);
 bool url_has_credentials(const char *url); /* url_credentials_mask would change it */
+/* Removes the user name and password, also if they have an '@' that a parser would reject, or if there is no
+ * scheme. `ret_credentials` is optional, and gets "USER:PASSWORD" as written, or NULL. */
+const char *url_without_credentials(struct arena *a, const char *url, const char **ret_credentials);
 
 #endif

@@ -9,6 +9,7 @@
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/base/unicode.h"
+#include "pantera/base/url.h"
 #include "src/auth/ldap/directory.h"
 
 #define DIGITS "0123456789"
@@ -17,24 +18,17 @@ enum { FILTER_DEPTH = 16 };
 
 bool server_parse(struct arena *a, const char *url, struct directory_server *ret)
 {
-    bool ldaps = strncasecmp(url, "ldaps://", 8) == 0;
-    if (!ldaps && strncasecmp(url, "ldap://", 7) != 0)
+    struct url_parts parts = url_parts(a, url);
+    bool ldaps = strcmp(parts.scheme, "ldaps") == 0;
+
+    if (!ldaps && strcmp(parts.scheme, "ldap") != 0)
         return false;
-    const char *host = strstr(url, "://") + 3, *port = ldaps ? "636" : "389";
-    bool bracketed = *host == '[';
-    host += bracketed;
-    size_t length = strspn(host, bracketed ? DIGITS "abcdefABCDEF:." : ALPHANUMERIC ".-_");
-    const char *rest = host + length;
-    if (!length || (bracketed && *rest++ != ']'))
+    /* libldap reads the URL too, so it must have nothing that two parsers could read differently. */
+    if (url[strspn(url, ALPHANUMERIC ".-_:/[]")] || strlen(parts.rest) > strlen("/") ||
+        strcmp(parts.port, "0") == 0)
         return false;
-    if (*rest == ':') {
-        port = arena_strndup(a, rest + 1, strspn(rest + 1, DIGITS));
-        rest += 1 + strlen(port);
-    }
-    long number = strtol(port, NULL, 10);
-    if (number < 1 || number > 65535 || (*rest && strcmp(rest, "/") != 0))
-        return false;
-    *ret = (struct directory_server){ url, arena_strndup(a, host, length), port, ldaps };
+    const char *default_port = ldaps ? "636" : "389";
+    *ret = (struct directory_server){ url, parts.host, *parts.port ? parts.port : default_port, ldaps };
     return true;
 }
 

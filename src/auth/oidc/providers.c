@@ -7,6 +7,7 @@
 #include "pantera/base/field.h"
 #include "pantera/base/log.h"
 #include "pantera/base/typed.h"
+#include "pantera/base/url.h"
 #include "pantera/meta/secret.h"
 #include "src/auth/ldap/directory.h"
 #include "src/auth/oidc/oidc.h"
@@ -95,15 +96,16 @@ bool provider_type_known(const char *type)
  * way could pretend to be the provider. */
 static bool address_good(const char *url, bool plain)
 {
-    static const char *const loopback[] = { "http://127.0.0.1", "http://[::1]", "http://localhost" };
-    if (strncmp(url, "https://", 8) == 0)
-        return url[8] && url[8] != '/';
-    for (size_t i = 0; i < sizeof loopback / sizeof *loopback; i++) {
-        size_t n = strlen(loopback[i]);
-        if (strncmp(url, loopback[i], n) == 0 && strchr(":/", url[n]))
-            return true;
-    }
-    return plain && strncmp(url, "http://", 7) == 0 && url[7] && url[7] != '/';
+    struct arena a;
+
+    arena_init(&a);
+    struct url_parts parts = url_parts(&a, url);
+    bool is_loopback = strcmp(parts.host, "127.0.0.1") == 0 || strcmp(parts.host, "::1") == 0 ||
+                       strcmp(parts.host, "localhost") == 0;
+    bool is_good =
+        parts.is_valid && url_is_web(url) && (plain || is_loopback || strcmp(parts.scheme, "https") == 0);
+    arena_release(&a);
+    return is_good;
 }
 
 enum err provider_config_check(const char *type, const json_t *config, struct why *why)
@@ -279,9 +281,8 @@ static const char *authn_url(struct arena *a, const json_t *config, const char *
     const char *given = json_string_value(json_object_get(config, "authn-url"));
     if (given || !issuer)
         return given;
-    const char *host = strstr(issuer, "://");
-    size_t n = host ? (size_t)(host - issuer) + 3 + strcspn(host + 3, "/") : strlen(issuer);
-    return arena_printf(a, "%.*s/api/v1/authn", (int)n, issuer);
+    struct url_parts parts = url_parts(a, issuer);
+    return arena_printf(a, "%s://%s/api/v1/authn", parts.scheme, parts.authority);
 }
 
 /* By default, Okta and Keycloak check passwords, and other providers do not. Okta also needs a

@@ -11,6 +11,7 @@
 
 #include "agent.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 
 #define ADVICE "use the output of `docker ps --no-trunc`"
 #define BLANKS " \t\r"
@@ -164,10 +165,10 @@ static enum err image_check(const char *image, struct why *why)
 /* Once a tag has moved, a runtime shows the image's id instead. */
 static enum err id_read(struct arena *a, struct image_use *use, struct why *why)
 {
-    const char *scheme_end = strstr(use->image, "://"); /* as in "docker://sha256:ID" */
+    const char *name = url_after_scheme(use->image); /* as in "docker://sha256:ID" */
 
-    if (scheme_end)
-        use->image = scheme_end + strlen("://");
+    if (name)
+        use->image = name;
     const char *hex =
         use->image + (strncmp(use->image, "sha256:", strlen("sha256:")) == 0 ? strlen("sha256:") : 0);
     size_t digits = strspn(hex, "0123456789abcdef");

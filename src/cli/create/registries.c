@@ -7,6 +7,8 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
+#include "pantera/base/url_mask.h"
 #include "pantera/format/clients.h"
 #include "src/cli/create/shell.h"
 #include "src/cli/setup/files.h"
@@ -18,22 +20,12 @@ enum { QUICK_TIMEOUT_MS = 20000, TIMEOUT_MS = 600000 };
 
 /* --- URLs --- */
 
-/* Everybody who reads a proxy would use these personal credentials, so they need an explicit option. */
-static const char *without_credentials(struct arena *a, const char *url)
-{
-    const char *host = strstr(url, "://") + strlen("://");
-    const char *at = memrchr(host, '@', strcspn(host, "/"));
-
-    return at ? arena_printf(a, "%.*s%s", (int)(host - url), url, at + 1) : url;
-}
-
 static json_t *urls_find(struct arena *a, const char *output)
 {
     json_t *urls = json_in(a, json_array());
 
     for (const char *at = output; (at = strstr(at, "http"));) {
-        if (strncmp(at, "http://", strlen("http://")) != 0 &&
-            strncmp(at, "https://", strlen("https://")) != 0) {
+        if (!url_is_web(at)) {
             at++;
             continue;
         }
@@ -41,7 +33,8 @@ static json_t *urls_find(struct arena *a, const char *output)
         at += strlen(url);
         if (text_has_suffix(url, "]") && !strchr(url, '['))
             url[strlen(url) - 1] = '\0'; /* the end of a list, not of an IPv6 address */
-        json_t *bare = json_in(a, json_string(without_credentials(a, url)));
+        /* Everybody who reads a proxy would use these personal credentials, so they need an option. */
+        json_t *bare = json_in(a, json_string(url_without_credentials(a, url, NULL)));
         bool is_placeholder = strcmp(url, "http://0.0.0.0/") == 0; /* Maven's mirror that blocks plain HTTP */
         if (bare && !is_placeholder && !merge_has_item(urls, bare))
             json_array_append(urls, bare);
@@ -59,18 +52,11 @@ bool registry_is_on_loopback(const struct client_url *url)
     return kind && strcmp(kind, "loopback") == 0;
 }
 
-static const char *path_of(const struct client_url *url)
-{
-    const char *host = strstr(url->text, "://") + strlen("://");
-
-    return host + strcspn(host, "/");
-}
-
 /* Below a sub-path, the same host can have other registries. */
-static bool is_below(const struct client_url *url, const struct client_url *base)
+static bool is_below(struct arena *a, const struct client_url *url, const struct client_url *base)
 {
     bool both_on_loopback = registry_is_on_loopback(url) && registry_is_on_loopback(base);
-    const char *path = path_of(url), *prefix = path_of(base);
+    const char *path = url_parts(a, url->text).path, *prefix = url_parts(a, base->text).path;
     size_t length = strlen(prefix);
 
     while (length > 0 && prefix[length - 1] == '/')
@@ -89,11 +75,9 @@ static bool is_pantera(struct arena *a, const char *text, const json_t *own_urls
         return false;
     for (size_t i = 0; i < json_array_size(own_urls); i++)
         if (client_url(a, NULL, json_string_value(json_array_get(own_urls, i)), &own, NULL) == OK &&
-            is_below(&url, &own))
+            is_below(a, &url, &own))
             return true;
-    const char *host = strstr(text, "://") + strlen("://");
-    return registry_is_on_loopback(&url) &&
-           setup_journal_has_host(a, arena_strndup(a, host, strcspn(host, "/")));
+    return registry_is_on_loopback(&url) && setup_journal_has_host(a, url_parts(a, text).authority);
 }
 
 /* --- what a client used before --- */

@@ -6,6 +6,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url_mask.h"
 #include "src/cli/go/sources.h"
 
 /* --- "https://user:password@host/path" --- */
@@ -22,16 +23,16 @@ static json_t *decoded(struct arena *a, const char *text, size_t length)
 /* A new remote. Credentials in the URL become keys of their own, which the server stores encrypted. */
 static json_t *remote_of(struct arena *a, const char *url)
 {
-    const char *scheme_end = strstr(url, "://"), *start = scheme_end ? scheme_end + strlen("://") : url;
-    const char *at = memrchr(start, '@', strcspn(start, "/")),
-               *colon = at ? memchr(start, ':', (size_t)(at - start)) : NULL;
-    const char *bare = at ? arena_printf(a, "%.*s%s", (int)(start - url), url, at + 1) : url;
+    const char *credentials;
+    const char *bare = url_without_credentials(a, url, &credentials);
     json_t *remote = json_pack("{s:o}", "url", json_text_foreign(bare, strlen(bare)));
 
-    if (at)
-        json_object_set_new(remote, "username", decoded(a, start, (size_t)((colon ? colon : at) - start)));
+    if (!credentials)
+        return remote;
+    const char *colon = strchr(credentials, ':');
+    json_object_set_new(remote, "username", decoded(a, credentials, strcspn(credentials, ":")));
     if (colon)
-        json_object_set_new(remote, "password", decoded(a, colon + 1, (size_t)(at - colon - 1)));
+        json_object_set_new(remote, "password", decoded(a, colon + 1, strlen(colon + 1)));
     return remote;
 }
 

@@ -13,6 +13,7 @@
 #include "pantera/base/export_names.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/base/url.h"
 #include "pantera/format.h"
 #include "pantera/format/clients.h"
 #include "src/cli/migrate/images.h"
@@ -132,11 +133,6 @@ void import_list_run(struct import *im, struct import_list *list)
         import_run(im, &list->source);
 }
 
-static bool is_url(const char *word)
-{
-    return strncmp(word, "http://", 7) == 0 || strncmp(word, "https://", 8) == 0;
-}
-
 const char *import_source_authorization(struct cli *cli, const char *user)
 {
     const char *token = getenv("PANTERA_SOURCE_TOKEN"), *pass = getenv("PANTERA_SOURCE_PASS");
@@ -160,7 +156,7 @@ static const char *authorization_of(struct cli *cli, const struct import *im, co
 
 static struct import_source *source_of(struct cli *cli, struct import *im, const char *word)
 {
-    if (!is_url(word))
+    if (!url_is_web(word))
         return import_dir_open(word);
     im->source_authorization = authorization_of(cli, im, word);
     return import_url_open(cli, word, im->source_authorization);

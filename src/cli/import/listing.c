@@ -10,6 +10,7 @@
 
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/base/url.h"
 
 #define BLANKS " \t\r\n"
 
@@ -107,11 +108,11 @@ static const char *decoded(struct arena *a, const char *text, size_t length)
     return percent_decode(text, length, plain, &size) && strlen(plain) == size ? plain : NULL;
 }
 
-static const char *url_path(const char *url)
+static const char *link_path(struct arena *a, const char *link)
 {
-    const char *host = strstr(url, "://");
+    struct url_parts parts = url_parts(a, link);
 
-    return host ? host + strlen("://") + strcspn(host + strlen("://"), "/") : url;
+    return parts.is_valid ? parts.rest : link;
 }
 
 /* --- listing or page --- */
@@ -120,7 +121,8 @@ static bool heading_declares(struct arena *a, const char *heading, const char *f
 {
     static const char *const phrases[] = { "index of", "directory listing", "listing directory",
                                            "files within" };
-    const char *path = decoded(a, url_path(folder), strlen(url_path(folder)));
+    const char *encoded = link_path(a, folder);
+    const char *path = decoded(a, encoded, strlen(encoded));
 
     for (size_t i = 0; i < sizeof phrases / sizeof *phrases; i++)
         if (strcasestr(heading, phrases[i]))
@@ -152,13 +154,13 @@ enum listing_kind listing_kind(struct arena *a, const char *html, const char *fo
 /* --- links --- */
 
 /* The part of `link` after `folder`, still encoded; NULL: the link leads out of the folder. */
-static const char *link_below(const char *link, const char *folder)
+static const char *link_below(struct arena *a, const char *link, const char *folder)
 {
     if (strncasecmp(link, "http://", strlen("http://")) == 0 ||
         strncasecmp(link, "https://", strlen("https://")) == 0)
         return strncmp(link, folder, strlen(folder)) == 0 ? link + strlen(folder) : NULL;
     if (*link == '/') {
-        const char *path = url_path(folder);
+        const char *path = link_path(a, folder);
         return link[1] != '/' && strncmp(link, path, strlen(path)) == 0 ? link + strlen(path) : NULL;
     }
     while (strncmp(link, "./", 2) == 0)
@@ -171,9 +173,9 @@ static const char *link_below(const char *link, const char *folder)
 /* Listings show an entry's name as the text of its link. Breadcrumbs do too, but lead to parents. */
 static bool looks_like_entry(struct arena *a, const char *link, const char *text, const char *folder)
 {
-    const char *path = url_path(link);
+    const char *path = link_path(a, link);
 
-    if (!path[strspn(path, "./")] || strncmp(url_path(folder), path, strlen(path)) == 0)
+    if (!path[strspn(path, "./")] || strncmp(link_path(a, folder), path, strlen(path)) == 0)
         return false;
     const char *bare = text_has_suffix(path, "/") ? text_without_suffix(a, path, "/") : path;
     const char *name = decoded(a, path_file_name(bare), strlen(path_file_name(bare)));
@@ -195,7 +197,8 @@ static void link_read(struct arena *a, const char *tag, const char *folder, void
 
     if (!written)
         return;
-    const char *link = arena_strndup(a, written, strcspn(written, "?#")), *child = link_below(link, folder);
+    const char *link = arena_strndup(a, written, strcspn(written, "?#")),
+               *child = link_below(a, link, folder);
     if (!child) {
         if (looks_like_entry(a, link, tag_text(a, tag), folder))
             each(arg, LINK_ELSEWHERE, link);

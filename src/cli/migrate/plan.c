@@ -12,6 +12,7 @@
 
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "pantera/format.h"
 #include "pantera/format/clients.h"
 #include "src/cli/migrate/migrate.h"
@@ -233,11 +234,11 @@ const char *plan_index_url(struct arena *a, const json_t *entry, const char *url
 {
     const struct format *format = format_of_type(entry_type(entry), NULL);
     const struct upstream_layout *layout = format ? &format->clients->upstream : NULL;
-    const char *host = strstr(url, "://");
+    struct url_parts parts = url_parts(a, url);
 
-    if (!layout || !layout->expects_end || !host)
+    if (!layout || !layout->expects_end || !parts.is_valid)
         return url;
-    if (strstr(strchrnul(host + strlen("://"), '/'), layout->usual_end))
+    if (strstr(parts.rest, layout->usual_end))
         return url;
     return pypi_index_url(a, url, layout->usual_end + 1);
 }

@@ -17,6 +17,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "src/cli/setup/files.h"
 #include "src/cli/setup/merge.h"
 
@@ -402,7 +403,9 @@ static const json_t *client_find(struct cli *cli, const json_t *answer, const ch
 
 const char *setup_site_of(struct arena *a, const json_t *answer)
 {
-    const char *url = json_get_text(answer, "url"), *site = strstr(url, "://") ? strstr(url, "://") + 3 : url;
+    const char *url = json_get_text(answer, "url");
+    const char *address = url_after_scheme(url);
+    const char *site = address ? address : url;
     const char *repository = strrchr(site, '/');
 
     return repository ? arena_strndup(a, site, (size_t)(repository - site)) : site;

@@ -11,6 +11,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/packages/undated.h"
 #include "pantera/parse/span.h"
@@ -333,7 +334,7 @@ static enum err cargo_check(const json_t *config, struct why *why)
 {
     const char *address = json_string_value(json_object_get(config, "default_registry"));
 
-    if (!address || (strstr(address, "://") && strncmp(address, "registry+", 9) != 0))
+    if (!address || (url_after_scheme(address) && strncmp(address, "registry+", 9) != 0))
         return OK;
     return fail_input(why, "default_registry",
                       "'default_registry' must be an index URL, as it appears after 'registry+' in the "
@@ -345,7 +346,7 @@ static enum err cargo_check(const json_t *config, struct why *why)
 /* Its audience is the repository's URL without the scheme. */
 static const char *audience_host(struct arena *a, const char *audience)
 {
-    return strstr(audience, "://") ? audience : arena_strndup(a, audience, strcspn(audience, ":/"));
+    return url_after_scheme(audience) ? audience : arena_strndup(a, audience, strcspn(audience, ":/"));
 }
 
 static void on_exchanged(struct http_request *req, enum err e, const struct why *why,

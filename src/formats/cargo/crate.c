@@ -9,6 +9,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "pantera/parse/toml.h"
 #include "src/formats/cargo/cargo.h"
 #include "src/formats/common/semver.h"
@@ -159,16 +160,18 @@ enum err crate_lines_parse(const struct document_source *s, const struct documen
  * https://HOST/…/NAME-index. */
 static bool is_registry(const char *registry, const char *url)
 {
-    const char *one = strstr(registry, "://"), *other = strstr(url, "://"), *name = strrchr(registry, '/');
-    size_t n = other ? strlen(other) : 0;
+    const char *theirs = url_after_scheme(registry), *ours = url_after_scheme(url);
 
-    n -= n && other[n - 1] == '/';
-    if (!one || !n)
+    if (!theirs || !ours)
         return false;
-    if (strncmp(registry, "sparse+", 7) == 0)
-        return strncmp(one, other, n) == 0 && strcmp(one + n, "/") == 0;
-    return strncmp(other, "://index.", 9) == 0 && strncmp(name + 1, other + 9, n - 9) == 0 &&
-           strcmp(name + 1 + n - 9, "-index") == 0;
+    size_t length = strlen(ours) - text_has_suffix(ours, "/");
+    if (strncmp(registry, "sparse+", strlen("sparse+")) == 0)
+        return strncmp(theirs, ours, length) == 0 && strcmp(theirs + length, "/") == 0;
+    if (strncmp(ours, "index.", strlen("index.")) != 0)
+        return false;
+    const char *name = path_file_name(registry);
+    length -= strlen("index.");
+    return strncmp(name, ours + strlen("index."), length) == 0 && strcmp(name + length, "-index") == 0;
 }
 
 /* In a group, crates come from the group itself if a member has their registry. `upstreams`: the URLs of the

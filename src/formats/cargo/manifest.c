@@ -7,6 +7,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "src/formats/cargo/cargo.h"
 
 /* Old manifests have '_' in their keys. */
@@ -46,14 +47,15 @@ static json_t *sent_by_name(struct arena *a, const json_t *sent)
 static const char *registry_of(const struct upload *u, const json_t *sent, const char *name,
                                const json_t *dependency)
 {
-    const char *index = text_of(dependency, "registry-index"), *address = index ? strstr(index, "://") : NULL;
-    const char *own = u->base ? strstr(u->base, "://") : NULL;
-    size_t n = own ? strlen(own) : 0;
+    const char *index = text_of(dependency, "registry-index");
 
-    if (index)
-        return own && address && strncmp(address, own, n) == 0 && strcmp(address + n, "/index/") == 0 ? NULL
-                                                                                                      : index;
-    return text_of(json_object_get(sent, name), "registry");
+    if (!index)
+        return text_of(json_object_get(sent, name), "registry");
+    const char *address = url_after_scheme(index);
+    const char *own = u->base ? url_after_scheme(u->base) : NULL;
+    bool is_own = own && address && strncmp(address, own, strlen(own)) == 0 &&
+                  strcmp(address + strlen(own), "/index/") == 0;
+    return is_own ? NULL : index;
 }
 
 static void dependencies_add(json_t *list, const struct upload *u, const json_t *sent, const json_t *tables,

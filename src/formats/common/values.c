@@ -15,6 +15,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 
 void values_set(json_t *values, const char *name, const char *text)
 {
@@ -47,8 +48,8 @@ const char *values_name(struct arena *a, const char *repo, const char *signs, bo
 json_t *values_of_place(struct arena *a, const struct pull_place *place, const char *repo)
 {
     json_t *values = json_in(a, json_object());
-    const char *mark = strstr(place->url, "://"), *path = percent_encode(a, repo, false);
-    const char *scheme = arena_strndup(a, place->url, mark ? (size_t)(mark - place->url) : 0);
+    const char *address = url_after_scheme(place->url), *path = percent_encode(a, repo, false);
+    const char *scheme = address ? arena_strndup(a, place->url, strcspn(place->url, ":")) : "";
     const char *port = strrchr(place->host, ':'), *word = values_name(a, repo, "-_", true);
     bool has_port = port && !strchr(port, ']');
 
@@ -58,7 +59,7 @@ json_t *values_of_place(struct arena *a, const struct pull_place *place, const c
     values_set(values, "hostname",
                has_port ? arena_strndup(a, place->host, (size_t)(port - place->host)) : place->host);
     values_set(values, "repo_url", arena_printf(a, "%s/%s", place->url, path));
-    values_set(values, "address", arena_printf(a, "%s/%s", mark ? mark + 3 : place->url, path));
+    values_set(values, "address", arena_printf(a, "%s/%s", address ? address : place->url, path));
     values_set(values, "repo_path", path);
     values_set(values, "id", values_name(a, repo, "-_.", false));
     values_set(values, "word", word);

@@ -12,6 +12,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "pantera/format/copy.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/folders.h"
@@ -264,8 +265,8 @@ struct transfer { /* the request's memory */
 static const char *destination_of(struct http_request *req)
 {
     const char *url = http_header(req, "destination");
-    const char *host = url && *url != '/' ? strstr(url, "://") : NULL;
-    const char *given = host ? strchr(host + strlen("://"), '/') : url;
+    struct url_parts parts = url_parts(&req->arena, url);
+    const char *given = parts.is_valid ? parts.rest : url;
     const char *base = arena_printf(&req->arena, "%s/", href_of(req, ""));
     char *path, *root;
     struct why why;

@@ -4,8 +4,10 @@
  * which has the layer's digest. Pure; any thread. */
 #include <string.h>
 
+#include "pantera/base/address.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "pantera/image.h"
 #include "src/formats/helm/helm.h"
 
@@ -14,40 +16,33 @@
 const struct document_kind helm_oci_kind = { .name = "helm-oci", .limit = MIB(4) };
 DOCUMENT_NAMED(helm_oci_kind);
 
-/* "host[:port]" of a URL, and its length. */
-static const char *authority_of(const char *url, size_t *ret_length)
-{
-    const char *begin = strstr(url, "://");
-
-    begin = begin ? begin + 3 : "";
-    *ret_length = strcspn(begin, "/");
-    return begin;
-}
-
 /* True for registries without https: like docker, those on this machine; also one on the host of an
  * index that was fetched with http. */
-static bool is_plain(const char *index_url, const char *host, size_t length)
+static bool is_plain(const struct url_parts *registry, const struct url_parts *index)
 {
-    size_t n;
-    const char *theirs = authority_of(index_url ? index_url : "", &n);
+    struct address address;
 
-    return strncmp(host, "127.", 4) == 0 || strncmp(host, "localhost", 9) == 0 ||
-           strncmp(host, "[::1]", 5) == 0 ||
-           (n == length && strncmp(theirs, host, n) == 0 && strncmp(index_url, "http:", 5) == 0);
+    if (strcmp(index->scheme, "http") == 0 && strcmp(index->authority, registry->authority) == 0)
+        return true;
+    if (!address_parse(registry->host, &address))
+        return strcmp(registry->host, "localhost") == 0;
+    const char *kind = address_special(&address);
+    return kind && strcmp(kind, "loopback") == 0;
 }
 
 const struct document *helm_oci_index(struct arena *a, const char *index_url, const char *url,
                                       const char *name, const char *version)
 {
     struct document *d;
-    const char *host, *image, *end;
+    const char *image, *end;
     char *reference;
-    size_t n;
 
     if (strncmp(url, "oci://", 6) != 0)
         return NULL;
-    host = authority_of(url, &n);
-    image = host + n + (host[n] == '/');
+    struct url_parts registry = url_parts(a, url), index = url_parts(a, index_url);
+    if (!registry.is_valid || registry.has_credentials)
+        return NULL;
+    image = registry.rest + (*registry.rest == '/');
     end = strchr(image, '@');
     if (!end && (end = strrchr(image, ':')) && strchr(end, '/'))
         end = NULL;
@@ -60,9 +55,9 @@ const struct document *helm_oci_index(struct arena *a, const char *index_url, co
         .kind = &helm_oci_kind,
         .accept = TYPE_OCI_MANIFEST,
         .path = arena_printf(a, ".helm/oci/%s-%s.json", name, version),
-        .url_path =
-            arena_printf(a, "%s://%.*s/v2/%.*s/manifests/%s", is_plain(index_url, host, n) ? "http" : "https",
-                         (int)n, host, (int)(end ? end - image : (long)strlen(image)), image, reference),
+        .url_path = arena_printf(a, "%s://%s/v2/%.*s/manifests/%s",
+                                 is_plain(&registry, &index) ? "http" : "https", registry.authority,
+                                 (int)(end ? end - image : (long)strlen(image)), image, reference),
     };
     return d;
 }

@@ -13,6 +13,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/base/url.h"
 #include "src/formats/common/audit/audit.h"
 #include "src/formats/nuget/nuget.h"
 
@@ -58,7 +59,7 @@ static void advisory_add(struct merged *m, const char *id, json_t *advisory)
     const char *url = nuget_text(advisory, "url"), *range = nuget_text(advisory, "versions");
     const char *key = arena_printf(m->arena, "%s %s %s", id, url, range);
 
-    if (!strstr(url, "://") || !*range || !nuget_range_valid(m->arena, range) ||
+    if (!url_parts(m->arena, url).is_valid || !*range || !nuget_range_valid(m->arena, range) ||
         !json_is_integer(json_object_get(advisory, "severity")) || json_object_get(m->seen, key))
         return;
     json_object_set_new(m->seen, key, json_true());

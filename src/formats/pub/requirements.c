@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "pantera/base/json.h"
+#include "pantera/base/url.h"
 #include "src/formats/pub/pub.h"
 
 static bool is_missing(const json_t *value)
@@ -36,12 +37,14 @@ static enum err constraint_check(const char *name, const json_t *constraint, str
 
 static bool is_server_url(const char *url)
 {
-    if (strncasecmp(url, "http://", strlen("http://")) != 0 &&
-        strncasecmp(url, "https://", strlen("https://")) != 0)
-        return false;
-    const char *host = strchr(url, ':') + strlen("://");
-    size_t length = strcspn(host, "/");
-    return length > 0 && !memchr(host, '@', length) && !strpbrk(host, "?#");
+    struct arena a;
+
+    arena_init(&a);
+    struct url_parts parts = url_parts(&a, url);
+    bool is_web = strcmp(parts.scheme, "http") == 0 || strcmp(parts.scheme, "https") == 0;
+    bool is_server = is_web && !parts.has_credentials && !strpbrk(parts.rest, "?#");
+    arena_release(&a);
+    return is_server;
 }
 
 /* Before Dart 2.15, a text was the package's name, and a mapping had to have one. */

@@ -9,6 +9,7 @@
 
 #include "pantera/base/budget.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "pantera/registry/document.h"
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/page.h"
@@ -288,10 +289,10 @@ static const char *file_name_of(struct arena *a, const char *url)
     char *ret;
 
     if (url[scheme] == ':') {
-        if (strncasecmp(url, "http://", 7) != 0 && strncasecmp(url, "https://", 8) != 0)
+        struct url_parts parts = url_parts(a, url);
+        if (strcmp(parts.scheme, "http") != 0 && strcmp(parts.scheme, "https") != 0)
             return NULL;
-        path += scheme + 3;
-        path += strcspn(path, "/?#");
+        path = parts.path;
     }
     length = strcspn(path, "?#");
     for (name = path + length; name > path && name[-1] != '/';)

@@ -7,6 +7,7 @@
 
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "pantera/parse/xml.h"
 #include "src/formats/rpm/rpm.h"
 
@@ -71,16 +72,11 @@ static const char *tag_find(const char *at, const char *end, const char *tag)
 
 /* --- packages on another server --- */
 
-static bool is_web_url(const char *url)
-{
-    return strncmp(url, "http://", 7) == 0 || strncmp(url, "https://", 8) == 0;
-}
-
 const char *rpm_url_elsewhere(struct arena *a, const char *base, const char *href)
 {
-    if (is_web_url(href))
+    if (url_is_web(href))
         return href;
-    if (!is_web_url(base))
+    if (!url_is_web(base))
         return NULL;
     return arena_printf(a, "%s%s%s", base, text_has_suffix(base, "/") ? "" : "/",
                         percent_encode(a, href, true));
@@ -88,8 +84,8 @@ const char *rpm_url_elsewhere(struct arena *a, const char *base, const char *hre
 
 static const char *path_of(struct arena *a, const char *href)
 {
-    if (is_web_url(href)) { /* without scheme and query */
-        href = strstr(href, "://") + strlen("://");
+    if (url_is_web(href)) { /* without scheme and query */
+        href = url_after_scheme(href);
         return arena_strndup(a, href, strcspn(href, "?#"));
     }
     while (*href == '/' || strncmp(href, "./", 2) == 0)

@@ -9,6 +9,7 @@
 
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "src/formats/terraform/terraform.h"
 
 /* The archives that clients unpack: how an address names the type, and the suffix of the cached file. */
@@ -98,7 +99,7 @@ struct module_location terraform_location(struct arena *a, const char *base, con
         found.whole = arena_printf(a, "%s%s%s", url, found.folder, rest);
     if (git) {
         github_read(a, url, query, &found);
-    } else if (strncmp(url, "http://", 7) == 0 || strncmp(url, "https://", 8) == 0) {
+    } else if (url_is_web(url)) {
         const char *checksum = query_get(a, query, "checksum");
         found.suffix = suffix_of(a, url, query_get(a, query, "archive"));
         found.url = found.suffix ? without_options(a, url, query) : NULL;

@@ -10,6 +10,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/sign.h"
 #include "src/formats/common/clients.h"
@@ -355,16 +356,14 @@ static void archive_get(struct http_request *req, const struct repo *repo, const
 
 /* --- network mirror ("Provider Network Mirror Protocol"): providers of other hosts --- */
 
-static bool is_at(const struct repo *proxy, const char *host)
+static bool is_at(struct arena *a, const struct repo *proxy, const char *host)
 {
     const json_t *remote;
-    size_t n = strlen(host), i;
+    size_t i;
 
-    json_array_foreach (proxy->settings->remotes, i, remote) {
-        const char *at = strstr(json_get_text(remote, "url"), "://");
-        if (at && strncasecmp(at + 3, host, n) == 0 && (!at[3 + n] || at[3 + n] == '/'))
+    json_array_foreach (proxy->settings->remotes, i, remote)
+        if (strcasecmp(url_parts(a, json_get_text(remote, "url")).authority, host) == 0)
             return true;
-    }
     return false;
 }
 
@@ -380,7 +379,7 @@ static const struct repo *mirror_of(struct http_request *req, const struct repo 
     if (!ours)
         registry_private_names(r, repo, &package, 1, &ours);
     for (; !ours && *proxy; proxy++)
-        if (is_at(*proxy, host) && registry_asks_upstream(r, &req->arena, *proxy, package, NULL))
+        if (is_at(&req->arena, *proxy, host) && registry_asks_upstream(r, &req->arena, *proxy, package, NULL))
             return *proxy;
     return repo;
 }

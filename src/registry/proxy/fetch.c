@@ -14,6 +14,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/state.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/index/source.h"
 #include "src/registry/proxy/accept.h"
@@ -226,7 +227,7 @@ static void head_keep(struct flight *f, struct upstream_request *r)
     f->last_modified = kept(f, upstream_header(r, "last-modified"));
     f->final_url = kept(f, r->url);
     const char *asked =
-        strstr(r->path, "://") ? r->path : arena_printf(&f->arena, "%s/%s", f->remote_url, r->path);
+        url_is_web(r->path) ? r->path : arena_printf(&f->arena, "%s/%s", f->remote_url, r->path);
     f->asked_url = strcmp(asked, r->url) != 0 ? kept(f, asked) : NULL;
     f->content_type =
         f->order.file.content_type ? f->order.file.content_type : kept(f, upstream_header(r, "content-type"));
@@ -484,13 +485,6 @@ static void rest_ask_again(struct flight *f)
         flight_again(f, ERR_UPSTREAM, &(struct why){ "the upstream did not send the rest of the file" });
 }
 
-static const char *url_path_of(struct arena *a, const char *url)
-{
-    const char *host = strstr(url, "://"), *path = host ? host + 3 + strcspn(host + 3, "/") : url;
-
-    return arena_strndup(a, path, strcspn(path, "?"));
-}
-
 /* A 304 can be about another file: "latest" may lead elsewhere now, and If-Modified-Since also matches a
  * rollback. Mirrors and signatures change hosts and queries with each request, so those count only
  * if the 304 does not repeat the validator. */
@@ -510,7 +504,7 @@ static bool confirms_other_file(struct flight *f)
     if (!stored || !current)
         return strcmp(row.url, f->request.url) != 0;
     return strcmp(stored + strspn(stored, "W/"), current + strspn(current, "W/")) != 0 ||
-           strcmp(url_path_of(&f->arena, row.url), url_path_of(&f->arena, f->request.url)) != 0;
+           strcmp(url_parts(&f->arena, row.url).path, url_parts(&f->arena, f->request.url).path) != 0;
 }
 
 static bool may_have_moved(const struct flight *f)
@@ -744,7 +738,7 @@ void flight_next(struct flight *f)
     };
     ask_enter(f, ASK_HEAD);
     e = upstream_judge(f->worker->registry, f->repo.id,
-                       strstr(f->request.path, "://") ? f->request.path : remote->url, &why);
+                       url_is_web(f->request.path) ? f->request.path : remote->url, &why);
     if (!e)
         e = upstream_submit(f->worker->upstream, &f->request, &why);
     if (e) {

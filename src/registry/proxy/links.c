@@ -6,6 +6,7 @@
 
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "src/registry/index/source.h"
 
 enum { HEADER_BYTES_MAX = 8192 };
@@ -25,30 +26,18 @@ static size_t parameters_length(const char *text)
     return n;
 }
 
-/* What follows the scheme. */
-static const char *host_of(const char *url)
-{
-    const char *separator = strstr(url, "://");
-
-    return separator ? separator + strlen("://") : url;
-}
-
-static const char *path_of(const char *url)
-{
-    const char *host = host_of(url);
-
-    return host + strcspn(host, "/?");
-}
-
 /* What follows the remote in `url`, or NULL. A server behind a load balancer may call itself by another
  * scheme or host, so the remote's path is enough if it has one. */
-static const char *rest_below(const char *url, const char *remote_url)
+static const char *rest_below(struct arena *a, const char *url, const char *remote_url)
 {
-    const char *(*part_of)(const char *) = *path_of(remote_url) ? path_of : host_of;
-    const char *part = part_of(url), *prefix = part_of(remote_url);
-    size_t n = strlen(prefix);
+    struct url_parts link = url_parts(a, url), remote = url_parts(a, remote_url);
+    size_t length = strlen(remote.rest);
 
-    return strncmp(part, prefix, n) == 0 && strchr("/?", part[n]) ? part + n : NULL;
+    if (!link.is_valid || (length == 0 && strcmp(link.authority, remote.authority) != 0))
+        return NULL;
+    if (strncmp(link.rest, remote.rest, length) != 0 || !strchr("/?", link.rest[length]))
+        return NULL;
+    return link.rest + length;
 }
 
 /* NULL: the link is left out, because it would reveal a part of `url`, which may be signed. */
@@ -59,7 +48,7 @@ static const char *target_for_storing(struct arena *a, const char *target, const
 
     if (!absolute || *absolute == '/')
         return NULL;
-    const char *rest = rest_below(absolute, remote_url);
+    const char *rest = rest_below(a, absolute, remote_url);
     if (rest)
         return *rest == '/' ? rest : arena_printf(a, "/%s", rest);
     bool has_own_path = *target == '/' || strncmp(target, absolute, strlen(absolute)) == 0;
@@ -69,7 +58,9 @@ static const char *target_for_storing(struct arena *a, const char *target, const
 /* The path of a remote's URL can be its credential. */
 static bool reveals_remote(struct arena *a, const char *text, const char *remote_url)
 {
-    return *path_of(remote_url) && strstr(text, arena_printf(a, "%s/", path_of(remote_url)));
+    struct url_parts remote = url_parts(a, remote_url);
+
+    return !remote.is_valid || (*remote.rest && strstr(text, arena_printf(a, "%s/", remote.rest)));
 }
 
 const char *links_below_remote(struct arena *a, const char *header, const char *url, const char *remote_url)

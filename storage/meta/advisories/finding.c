@@ -13,6 +13,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/strbuf.h"
+#include "pantera/base/url.h"
 #include "pantera/meta/advisories/advisory.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/setting.h"
@@ -93,14 +94,18 @@ bool finding_applies(struct meta_reader *r, const struct finding *f, int64_t rep
 
 bool finding_fits_proxy(struct meta_reader *r, const struct finding *f, int64_t proxy_id)
 {
-    const char *host = strstr(f->registry, "//");
+    struct arena a;
 
-    if (!host)
+    if (!*f->registry)
         return true;
-    return sql_exists(r,
-                      "SELECT 1 FROM repository r, json_each(r.config, '$.repo.remotes') j "
-                      "WHERE r.id = ? AND instr(lower(j.value), lower(substr(?, 1, ?)))",
-                      proxy_id, host, 2 + (int64_t)strcspn(host + 2, "/"));
+    arena_init(&a);
+    const char *host = url_parts(&a, f->registry).authority;
+    bool fits = !*host || sql_exists(r,
+                                     "SELECT 1 FROM repository r, json_each(r.config, '$.repo.remotes') j "
+                                     "WHERE r.id = ? AND instr(lower(j.value), lower('//' || ?))",
+                                     proxy_id, host);
+    arena_release(&a);
+    return fits;
 }
 
 json_t *finding_json(struct arena *a, const struct finding *f, const char *version)

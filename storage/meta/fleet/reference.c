@@ -4,6 +4,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "storage/meta/fleet/internal.h"
 
 #define BLANKS " \t\r\n"
@@ -32,8 +33,8 @@ struct reference_parts reference_parse(struct arena *a, const char *reference)
         *at_sign = 0;
         parts.digest = text_lower(a, at_sign + 1);
     }
-    const char *scheme_end = strstr(name, "://");
-    char *path = arena_strdup(a, host_skip(scheme_end ? scheme_end + strlen("://") : name));
+    const char *address = url_after_scheme(name);
+    char *path = arena_strdup(a, host_skip(address ? address : name));
     char *colon = strrchr(path, ':');
     if (colon) {
         *colon = 0;

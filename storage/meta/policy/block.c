@@ -11,6 +11,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/policy/notation.h"
 #include "storage/meta/artifacts/objects.h"
@@ -216,10 +217,7 @@ static enum err digest_read(struct arena *a, const char *text, struct block_subj
 
 static enum err upstream_read(const char *url, struct block_subject *ret, struct why *why)
 {
-    const char *host = strstr(url, "://");
-
-    if (!host || (strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0) || !host[3] ||
-        strlen(url) > LIMIT_PATH || strpbrk(url, " \t\r\n"))
+    if (!url_is_web(url) || !*url_after_scheme(url) || strlen(url) > LIMIT_PATH || strpbrk(url, " \t\r\n"))
         return fail_input(why, "upstream",
                           "'upstream' must be the URL prefix to block, such as \"https://evil.example/\"");
     ret->key = ret->package = url;
@@ -509,14 +507,14 @@ static const char *other_proxies(struct txn *t, const char *format, const char *
 {
     struct arena *a = txn_arena(t);
     struct strbuf ids = strbuf_in(a);
-    const char *host = registry ? strstr(registry, "//") : NULL;
+    const char *host = url_parts(a, registry).authority;
 
-    if (!host)
+    if (!*host)
         return NULL;
     struct sql *q =
         sql_txn(t, "SELECT r.id, r.type FROM repository r WHERE NOT EXISTS (SELECT 1 FROM "
                    "json_each(r.config, '$.repo.remotes') j WHERE instr(lower(j.value), lower(?)))");
-    sql_bind(q, "s", arena_strndup(a, host, 2 + strcspn(host + 2, "/")));
+    sql_bind(q, "s", arena_printf(a, "//%s", host));
     while (sql_row(q))
         if (type_is_proxy(sql_str(q, 1, NULL)) && types_fit(format, sql_str(q, 1, NULL)))
             strbuf_printf(&ids, "%s%lld,", ids.length ? "" : ",", (long long)sql_int(q, 0));

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "pantera/base/url.h"
 #include "pantera/config/yaml.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
@@ -81,8 +82,7 @@ static json_t *reference_choose(const json_t *record)
 
     json_array_foreach (json_object_get(record, "references"), i, reference) {
         const char *url = json_get_text(reference, "url");
-        if (strlen(url) > LINK_BYTES_MAX ||
-            (strncmp(url, "https://", 8) != 0 && strncmp(url, "http://", 7) != 0))
+        if (strlen(url) > LINK_BYTES_MAX || !url_is_web(url))
             continue;
         if (strcmp(json_get_text(reference, "type"), "ADVISORY") == 0)
             return reference;
