@@ -58,6 +58,7 @@ foreach(lib libuv openssl raft sqlite3 libjwt jansson libcurl yaml-0.1 libargon2
   pkg_check_modules(${id} REQUIRED IMPORTED_TARGET ${lib})
 endforeach()
 find_package(Threads REQUIRED)
+find_library(UNISTRING unistring REQUIRED) # It has no file for pkg-config.
 # cluster/guard/guard.c corrects two versions of libraft, and depends on their structures (docs/adr/0002).
 if(NOT raft_VERSION VERSION_EQUAL 0.15.0 AND NOT raft_VERSION VERSION_EQUAL 0.22.1)
   message(FATAL_ERROR "libraft ${raft_VERSION} can lose acknowledged writes. Install 0.15.0 or 0.22.1.")
@@ -92,7 +93,7 @@ function(folder name dir)
 endfunction()
 
 folder(base src/base PkgConfig::libuv PkgConfig::jansson PkgConfig::openssl PkgConfig::libsodium
-  PkgConfig::libcurl Threads::Threads)
+  PkgConfig::libcurl ${UNISTRING} Threads::Threads)
 folder(sandbox src/sandbox base PkgConfig::libseccomp)
 folder(config src/config base PkgConfig::yaml_0_1)
 folder(parse src/parse sandbox PkgConfig::expat PkgConfig::md4c PkgConfig::md4c_html)

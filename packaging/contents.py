@@ -18,7 +18,6 @@ from dataclasses import dataclass
 HERE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 OUT = os.path.join(HERE, "build/packages")
 BINARY = os.environ.get("PANTERA_TEST_BINARY") or os.path.join(HERE, "build/distributed/panterad")
-LETTERS = "/usr/lib/locale/C.utf8/LC_CTYPE"  # the format go asks this locale which characters are letters
 LIBS3_HEADER = "/usr/include/libs3.h"  # libs3 is linked statically, so ldd does not show it
 
 
@@ -159,7 +158,7 @@ def collect() -> Contents:
         run("strip", "--remove-section=.note.gnu.build-id", "-o", f"{folder}/panterad", BINARY)
         program = read(f"{folder}/panterad")
     files = libraries()
-    licence, debian_files = "Apache-2.0", [*files.values(), LETTERS, "/usr/share/ca-certificates"]
+    licence, debian_files = "Apache-2.0", [*files.values(), "/usr/share/ca-certificates"]
     if build.startswith("libs3: included"):
         licence = "Apache-2.0 AND GPL-3.0-only"
         debian_files.append(LIBS3_HEADER)

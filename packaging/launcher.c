@@ -59,7 +59,7 @@ int main(int argc, char **argv)
         abort();
     memcpy(arguments, front, sizeof front);
     memcpy(arguments + count, argv + 1, (size_t)argc * sizeof *argv);
-    if (setenv(PORTABLE_VARIABLE, folder, 1) == 0 && setenv("LOCPATH", path_in(folder, "lib/locale"), 1) == 0)
+    if (setenv(PORTABLE_VARIABLE, folder, 1) == 0)
         execv(arguments[0], arguments);
     fprintf(stderr, "panterad: cannot start %s: %s\n", arguments[0], strerror(errno));
     free(arguments);

@@ -26,7 +26,7 @@ static enum err basic_parse(struct arena *a, const char *text, struct credential
     char *pair = base64_decode(a, text, strlen(text), &size);
     if (pair && !utf8_valid(pair, size) &&
         !memchr(pair, '\0', size)) { /* pip sends ISO-8859-1 (RFC 7617 §B.2) */
-        pair = charset_decode(a, CHARSET_WINDOWS_1252, pair, size).text;
+        pair = charset_decode(a, CHARSET_LATIN1, pair, size).text;
         size = strlen(pair);
     }
     char *colon = pair ? memchr(pair, ':', size) : NULL;

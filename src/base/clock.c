@@ -54,17 +54,6 @@ char *clock_rfc3339(int64_t wall_ms, char ret_text[32])
     return ret_text;
 }
 
-/* Not from strftime, whose names depend on the locale. */
-static const char days[7][4] = { "Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat" };
-static const char months[12][4] = { "Jan", "Feb", "Mar", "Apr", "May", "Jun",
-                                    "Jul", "Aug", "Sep", "Oct", "Nov", "Dec" };
-
-static void digits_put(char *at, unsigned count, int value)
-{
-    for (unsigned rest = (unsigned)value; count > 0; rest /= 10)
-        at[--count] = (char)('0' + rest % 10);
-}
-
 char *clock_rfc3339_ms(int64_t wall_ms, char ret_text[32])
 {
     char seconds[32];
@@ -79,70 +68,32 @@ char *clock_http_date(int64_t wall_ms, char ret_text[32])
     time_t seconds = (time_t)(wall_ms / 1000);
     struct tm tm;
     gmtime_r(&seconds, &tm);
-    memcpy(ret_text, "DAY, 00 MON 0000 00:00:00 GMT", 30); /* each download has one, and printf is slow */
-    memcpy(ret_text, days[tm.tm_wday % 7], 3);
-    digits_put(ret_text + 5, 2, tm.tm_mday);
-    memcpy(ret_text + 8, months[tm.tm_mon % 12], 3);
-    digits_put(ret_text + 12, 4, tm.tm_year + 1900);
-    digits_put(ret_text + 17, 2, tm.tm_hour);
-    digits_put(ret_text + 20, 2, tm.tm_min);
-    digits_put(ret_text + 23, 2, tm.tm_sec);
+    strftime(ret_text, 32, "%a, %d %b %Y %T GMT", &tm);
     return ret_text;
 }
 
-static int month_of(const char *name)
+/* The three forms of RFC 9110 §5.6.7. The program sets no locale, so strptime reads English names. */
+static bool http_date_read(const char *text, struct tm *ret)
 {
-    for (int i = 0; i < 12; i++)
-        if (strcmp(name, months[i]) == 0)
-            return i;
-    return -1;
-}
+    static const char *const forms[] = { "%a, %d %b %Y %T GMT", "%a, %d-%b-%y %T GMT", "%a %b %d %T %Y" };
 
-/* Matches a text with a shape: 'a' is a letter, '0' a digit, '_' a digit or a blank; other
- * characters stand for themselves. Needed because sscanf alone also accepts signs, blanks and
- * short numbers. */
-static bool has_shape(const char *text, const char *shape)
-{
-    for (; *shape; shape++, text++) {
-        bool digit = *text >= '0' && *text <= '9';
-        bool letter = (*text | 32) >= 'a' && (*text | 32) <= 'z';
-        if (*shape == 'a'   ? !letter
-            : *shape == '0' ? !digit
-            : *shape == '_' ? !digit && *text != ' '
-                            : *text != *shape)
-            return false;
+    for (size_t i = 0; i < sizeof forms / sizeof *forms; i++) {
+        *ret = (struct tm){ 0 };
+        const char *end = strptime(text, forms[i], ret);
+        if (end && !*end)
+            return true;
     }
-    return *text == 0;
-}
-
-static bool read_http_date(const char *text, struct tm *tm, char month[4])
-{
-    if (has_shape(text, "aaa, 00 aaa 0000 00:00:00 GMT")) /* IMF-fixdate */
-        return sscanf(text + 5, "%2d %3s %4d %2d:%2d:%2d", &tm->tm_mday, month, &tm->tm_year, &tm->tm_hour,
-                      &tm->tm_min, &tm->tm_sec) == 6;
-    if (has_shape(text, "aaa aaa _0 00:00:00 0000")) /* asctime */
-        return sscanf(text + 4, "%3s %2d %2d:%2d:%2d %4d", month, &tm->tm_mday, &tm->tm_hour, &tm->tm_min,
-                      &tm->tm_sec, &tm->tm_year) == 6;
-    const char *comma = strchr(text, ','); /* rfc850-date, with the full name of the day */
-    if (!comma || comma - text < 6 || comma - text > 9 || !has_shape(comma, ", 00-aaa-00 00:00:00 GMT") ||
-        sscanf(comma + 2, "%2d-%3[A-Za-z]-%2d %2d:%2d:%2d", &tm->tm_mday, month, &tm->tm_year, &tm->tm_hour,
-               &tm->tm_min, &tm->tm_sec) != 6)
-        return false;
-    tm->tm_year += tm->tm_year < 70 ? 2000 : 1900; /* RFC 9110: not over 50 years ahead */
-    return true;
+    return false;
 }
 
 bool clock_parse_http_date(const char *text, int64_t *ret_wall_ms)
 {
-    char month[4];
-    struct tm tm = { 0 };
-    if (!read_http_date(text, &tm, month))
+    struct tm tm;
+
+    /* strptime reads "94" as the year 94 where four digits belong. */
+    if (!http_date_read(text, &tm) || tm.tm_year + 1900 < 1000 || tm.tm_sec > 60)
         return false;
-    tm.tm_year -= 1900;
-    tm.tm_mon = month_of(month);
     int day = tm.tm_mday;
-    if (tm.tm_mon < 0 || tm.tm_hour > 23 || tm.tm_min > 59 || tm.tm_sec > 60)
-        return false;
     if (tm.tm_sec == 60) /* a leap second, which system clocks do not have */
         tm.tm_sec = 59;
     time_t seconds = timegm(&tm);

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <unistr.h>
 
 #include "pantera/base/limits.h"
 #include "pantera/base/strbuf.h"
@@ -80,9 +81,9 @@ char *base64url_encode(struct arena *a, const void *data, size_t size)
     return encode64(a, data, size, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_", false);
 }
 
-/* Of both alphabets; -1 for any other character. Each request with Basic credentials decodes a whole token,
- * and a table is several times faster than comparisons that the processor cannot predict. */
-static int value64(char c)
+/* Each request with Basic credentials decodes a whole token, and a table is several times faster than
+ * comparisons that the processor cannot predict. */
+int base64_digit(char c)
 {
     /* clang-format off */
     static const int16_t values[128] = {
@@ -111,8 +112,8 @@ void *base64_decode(struct arena *a, const char *text, size_t length, size_t *re
     size_t i = 0;
     for (; length - i >= 4; i += 4) {
         /* The -1 of a wrong character sets the highest bits. */
-        v = (unsigned)value64(text[i]) << 18 | (unsigned)value64(text[i + 1]) << 12 |
-            (unsigned)value64(text[i + 2]) << 6 | (unsigned)value64(text[i + 3]);
+        v = (unsigned)base64_digit(text[i]) << 18 | (unsigned)base64_digit(text[i + 1]) << 12 |
+            (unsigned)base64_digit(text[i + 2]) << 6 | (unsigned)base64_digit(text[i + 3]);
         if (v >> 24)
             return NULL;
         *out++ = (unsigned char)(v >> 16);
@@ -120,7 +121,7 @@ void *base64_decode(struct arena *a, const char *text, size_t length, size_t *re
         *out++ = (unsigned char)v;
     }
     for (; i < length; i++) {
-        int digit = value64(text[i]);
+        int digit = base64_digit(text[i]);
         if (digit < 0)
             return NULL;
         v = v << 6 | (unsigned)digit;
@@ -149,48 +150,26 @@ bool equal_constant_time(const void *a, const void *b, size_t size)
     return differs == 0;
 }
 
-/* Unicode 15 §3.9, table 3-7: well-formed UTF-8 byte sequences. */
 size_t utf8_sequence(const char *text, size_t left)
 {
-    const unsigned char *s = (const unsigned char *)text;
-    unsigned char c = s[0];
-    if (c < 0x80)
+    ucs4_t character;
+
+    if ((unsigned char)*text < 0x80) /* saves a call in the loops that read indexes */
         return 1;
-    unsigned char low = 0x80, high = 0xbf;
-    size_t n = c >= 0xc2 && c <= 0xdf ? 2 : (c & 0xf0) == 0xe0 ? 3 : c >= 0xf0 && c <= 0xf4 ? 4 : 0;
-    if (n == 0 || n > left)
-        return 0;
-    if (c == 0xe0)
-        low = 0xa0;
-    else if (c == 0xed)
-        high = 0x9f;
-    else if (c == 0xf0)
-        low = 0x90;
-    else if (c == 0xf4)
-        high = 0x8f;
-    if (s[1] < low || s[1] > high)
-        return 0;
-    for (size_t i = 2; i < n; i++)
-        if ((s[i] & 0xc0) != 0x80)
-            return 0;
-    return n;
+    int length = u8_mbtoucr(&character, (const uint8_t *)text, left);
+    return length < 0 ? 0 : (size_t)length;
 }
 
 bool utf8_valid(const char *text, size_t length)
 {
-    size_t i = 0;
-    for (uint64_t word; length - i >= sizeof word; i += sizeof word) { /* most texts are ASCII */
-        memcpy(&word, text + i, sizeof word);
-        if (word & 0x8080808080808080u)
-            break;
-    }
-    while (i < length) {
-        size_t n = utf8_sequence(text + i, length - i);
-        if (n == 0)
-            return false;
-        i += n;
-    }
-    return true;
+    return length == 0 || !u8_check((const uint8_t *)text, length);
+}
+
+size_t utf8_put(char *to, uint32_t character)
+{
+    int length = u8_uctomb((uint8_t *)to, character, 4);
+
+    return length < 0 ? 0 : (size_t)length;
 }
 
 bool percent_decode(const char *s, size_t length, char *ret, size_t *ret_length)

@@ -2,82 +2,51 @@
 /* Letters outside ASCII (pantera/base/unicode.h). */
 #include "pantera/base/unicode.h"
 
-#include <ctype.h>
-#include <locale.h>
 #include <string.h>
-#include <uv.h>
-#include <wctype.h>
+#include <unicase.h>
+#include <unictype.h>
+#include <unistr.h>
 
 #include "pantera/base/text.h"
 
-static locale_t unicode;
-static uv_once_t unicode_once = UV_ONCE_INIT;
-
-static void unicode_make(void)
-{
-    unicode = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
-}
-
-/* Decodes one character of well-formed UTF-8. */
-static wchar_t wide_of(const char *c, size_t length)
-{
-    wchar_t wide = (unsigned char)*c;
-
-    if (length > 1)
-        wide &= 0x7f >> length;
-    for (size_t i = 1; i < length; i++)
-        wide = wide << 6 | ((unsigned char)c[i] & 0x3f);
-    return wide;
-}
-
 bool unicode_is_letter(const char *character, size_t length)
 {
-    uv_once(&unicode_once, unicode_make);
-    return unicode && iswalpha_l((wint_t)wide_of(character, length), unicode);
+    ucs4_t code;
+
+    u8_mbtouc(&code, (const uint8_t *)character, length);
+    return uc_is_general_category(code, UC_LETTER);
 }
 
-static size_t utf8_put(char *to, wint_t c)
-{
-    size_t n = 1U + (c >= 0x80) + (c >= 0x800) + (c >= 0x10000);
-
-    if (n == 1) {
-        *to = (char)c;
-        return 1;
-    }
-    for (size_t i = n; i-- > 1; c >>= 6)
-        to[i] = (char)(0x80 | (c & 0x3f));
-    to[0] = (char)(0xf00 >> n | c);
-    return n;
-}
-
-static const char *letters_map(struct arena *a, const char *text, wint_t (*map)(wint_t letter))
+/* Maps each letter on its own. u8_tolower and u8_casefold look at the context, and can turn one letter into
+ * two, so they would change stored keys. Bytes that are not UTF-8 stay. */
+static const char *letters_map(struct arena *a, const char *text, ucs4_t (*map)(ucs4_t letter))
 {
     size_t size = strlen(text);
-    char *folded = arena_alloc(a, 2 * size + 1), *to = folded;
+    char *mapped = arena_alloc(a, 2 * size + 1), *to = mapped;
 
-    uv_once(&unicode_once, unicode_make);
-    for (size_t i = 0, n; i < size; i += n) {
-        n = utf8_sequence(text + i, size - i);
-        if (n < 2 || !unicode) {
-            n = 1;
-            *to++ = (char)tolower((unsigned char)text[i]);
+    for (size_t i = 0; i < size;) {
+        ucs4_t letter;
+        int length = u8_mbtoucr(&letter, (const uint8_t *)text + i, size - i);
+        if (length < 0) {
+            *to++ = text[i++];
             continue;
         }
-        to += utf8_put(to, map((wint_t)wide_of(text + i, n)));
+        to += utf8_put(to, map(letter));
+        i += (size_t)length;
     }
-    return folded;
+    return mapped;
 }
 
-static wint_t letter_lower(wint_t letter)
+static ucs4_t letter_lower(ucs4_t letter)
 {
-    wint_t lower = towlower_l(letter, unicode);
+    ucs4_t lower = uc_tolower(letter);
 
-    return towupper_l(lower, unicode) == letter ? lower : letter;
+    return uc_toupper(lower) == letter ? lower : letter;
 }
 
-static wint_t letter_fold(wint_t letter)
+static ucs4_t letter_fold(ucs4_t letter)
 {
-    return towlower_l(towupper_l(letter, unicode), unicode);
+    return uc_tolower(uc_toupper(letter));
 }
 
 const char *unicode_lower(struct arena *a, const char *text)

@@ -154,10 +154,10 @@ enum err cli_file_text(struct cli *cli, const char *path, const char **ret, stru
     struct strbuf text = strbuf_in(&cli->arena);
     const char *data = content.length ? content.data : "";
     size_t mark = typed_mark(data, content.length);
-    if (charset_detect(data, content.length) == CHARSET_UTF8)
+    if (charset_of_text(data, content.length) == CHARSET_UTF8)
         strbuf_add(&text, data + mark, content.length - mark);
     else /* Windows PowerShell writes UTF-16 */
-        text = charset_decode_any(&cli->arena, data, content.length);
+        text = charset_decode_text(&cli->arena, data, content.length);
     buf_free(&content);
     *ret = text.text;
     if (strlen(text.text) != text.length)

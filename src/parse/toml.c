@@ -46,20 +46,6 @@ static void skip_lines(struct toml *t)
 
 /* --- strings --- */
 
-static size_t utf8_write(unsigned long c, char *to)
-{
-    if (c < 0x80) {
-        to[0] = (char)c;
-        return 1;
-    }
-    unsigned tail = c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
-    static const unsigned char head[] = { 0, 0xC0, 0xE0, 0xF0 };
-    to[0] = (char)(head[tail] | c >> 6 * tail);
-    for (unsigned i = 1; i <= tail; i++)
-        to[i] = (char)(0x80 | (c >> 6 * (tail - i) & 0x3F));
-    return tail + 1;
-}
-
 /* After the backslash. The result is never longer than the escape. */
 static enum err escape(struct toml *t, char **to)
 {
@@ -78,9 +64,10 @@ static enum err escape(struct toml *t, char **to)
     unsigned long c = strtoul(hex, NULL, 16);
     if (!digits || strlen(hex) < digits)
         return bad(t, "unknown escape sequence in a string");
-    if (!c || c > 0x10FFFF || (c >= 0xD800 && c < 0xE000))
+    size_t length = c ? utf8_put(*to, (uint32_t)c) : 0;
+    if (!length)
         return bad(t, "an escape sequence in a string is not a valid character");
-    *to += utf8_write(c, *to);
+    *to += length;
     t->at += 1 + digits;
     return OK;
 }

@@ -118,12 +118,14 @@ enum err xml_read(const char *data, size_t size, const struct xml_reader *r, str
 {
     struct xml x = { .reader = r };
     struct arena a;
+    enum xml_encoding encoding;
     enum err e = OK;
 
     arena_init(&a);
     budget_begin(size);
-    bool translated = size <= XML_BYTES_MOST && xml_dialect_translate(&a, r->dialect, &data, &size);
-    x.parser = XML_ParserCreate(translated ? "UTF-8" : NULL);
+    bool translated =
+        size <= XML_BYTES_MOST && xml_dialect_translate(&a, r->dialect, &data, &size, &encoding);
+    x.parser = translated ? xml_parser_for(&encoding) : XML_ParserCreate(NULL);
     check(x.parser != NULL);
     buf_init(&x.text, r->text_limit ? r->text_limit : KIB(4));
     XML_SetUserData(x.parser, &x);

@@ -3,38 +3,18 @@
 #include "src/parse/xml_dialect.h"
 
 #include <string.h>
+#include <unistr.h>
 
 #include "pantera/base/budget.h"
 #include "pantera/parse/charset.h"
-#include "pantera/base/typed.h"
 #include "src/parse/entity.h"
 
-#define BLANKS " \t\r\n"
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-enum { DECLARATION_MAX = 1024, ENTITY_MAX = 40, ENTITY_TEXT_MAX = 128 };
+enum { ENTITY_MAX = 40, ENTITY_TEXT_MAX = 128 };
 
 static bool begins(const char *text, const char *start)
 {
     return strncmp(text, start, strlen(start)) == 0;
-}
-
-/* --- the encoding --- */
-
-/* The first bytes decide, and then <?xml version="1.0" encoding="NAME"?>. */
-static enum charset charset_of(struct arena *a, const char *data, size_t size)
-{
-    enum charset detected = charset_detect(data, size);
-
-    if (detected != CHARSET_UTF8 || typed_mark(data, size))
-        return detected;
-    const char *head = arena_strndup(a, data, size < DECLARATION_MAX ? size : DECLARATION_MAX);
-    head += strspn(head, BLANKS);
-    const char *name = strstr(head, "encoding");
-    if (!begins(head, "<?xml") || !name || name > head + strcspn(head, ">"))
-        return CHARSET_UTF8;
-    name += strlen("encoding");
-    name += strspn(name, BLANKS "=\"'");
-    return charset_named(name, strcspn(name, "\"'"));
 }
 
 /* --- what Maven's parser allows besides XML --- */
@@ -70,25 +50,27 @@ static const char *doctype_skip(const char *at)
     return at && *at ? at + 1 : NULL;
 }
 
-/* Writes the entity at `at` as its characters, and returns the text behind it. An entity that HTML does not
- * have stays, so expat refuses it. */
+/* Writes the entity at `at` as numeric references, which are valid in any encoding, and returns the text
+ * behind it. An entity that HTML does not have stays, so expat refuses it. */
 static const char *entity_translate(const char *at, struct strbuf *out)
 {
     size_t length = 1 + strspn(at + 1, NAME_CHARACTERS);
-    struct buf plain, escaped;
+    struct buf plain;
 
     if (length > ENTITY_MAX || at[length] != ';') {
         strbuf_add(out, at, length);
         return at + length;
     }
     buf_init(&plain, ENTITY_TEXT_MAX);
-    buf_init(&escaped, ENTITY_TEXT_MAX);
     entity_add(&plain, at, ++length);
-    if (plain.length && strncmp(plain.data, at, length) != 0)
-        xml_puts(&escaped, plain.data);
-    strbuf_add(out, escaped.length ? escaped.data : at, escaped.length ? escaped.length : length);
+    if (plain.length && strncmp(plain.data, at, length) != 0) {
+        ucs4_t character;
+        for (const uint8_t *next = (const uint8_t *)plain.data; (next = u8_next(&character, next));)
+            strbuf_printf(out, "&#%u;", (unsigned)character);
+    } else {
+        strbuf_add(out, at, length);
+    }
     buf_free(&plain);
-    buf_free(&escaped);
     return at + length;
 }
 
@@ -141,18 +123,30 @@ static struct strbuf lenient_translate(struct arena *a, struct strbuf text)
     return out;
 }
 
-bool xml_dialect_translate(struct arena *a, enum xml_dialect dialect, const char **data, size_t *size)
+bool xml_dialect_translate(struct arena *a, enum xml_dialect dialect, const char **data, size_t *size,
+                           enum xml_encoding *ret_encoding)
 {
     if (dialect == XML_STRICT || !*size)
         return false;
-    enum charset charset = charset_of(a, *data, *size);
-    if (dialect == XML_ANY_ENCODING && (charset == CHARSET_UTF8 || charset == CHARSET_UNKNOWN))
-        return false;
-    /* Java knows more encodings than charset_named, and nearly all of them contain ASCII. */
-    struct strbuf text = charset_decode(a, charset, *data, *size);
+    enum charset charset = charset_of_xml(*data, *size);
+    enum xml_encoding encoding = XML_ENCODING_UTF8;
+    if (charset == CHARSET_UTF8) {
+        encoding = xml_encoding_declared(a, *data, *size);
+        /* Java knows more encodings than we do, and nearly all of them contain ASCII, so POMs go on. */
+        if (dialect == XML_ANY_ENCODING &&
+            (encoding == XML_ENCODING_UTF8 || encoding == XML_ENCODING_UNKNOWN))
+            return false;
+    }
+    struct strbuf text = strbuf_in(a);
+    if (encoding == XML_ENCODING_UTF8)
+        text = charset_decode(a, charset, *data, *size);
+    else
+        strbuf_add(&text, *data, *size);
+    xml_second_bytes_hide(encoding, &text);
     if (dialect == XML_LENIENT)
         text = lenient_translate(a, text);
     *data = text.text;
     *size = text.length;
+    *ret_encoding = encoding;
     return true;
 }

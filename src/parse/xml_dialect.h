@@ -5,9 +5,11 @@
 
 #include "pantera/base/arena.h"
 #include "pantera/parse/xml.h"
+#include "src/parse/xml_encoding.h"
 
-/* True: *data and *size now describe a copy in UTF-8, whatever its declaration says. The arena owns the copy,
- * and its lines have the same numbers. False: expat can take the document as it is. */
-bool xml_dialect_translate(struct arena *a, enum xml_dialect dialect, const char **data, size_t *size);
+/* True: *data and *size now describe a copy in *ret_encoding, whatever its declaration says. The arena owns
+ * the copy, and its lines have the same numbers. False: expat can take the document as it is. */
+bool xml_dialect_translate(struct arena *a, enum xml_dialect dialect, const char **data, size_t *size,
+                           enum xml_encoding *ret_encoding);
 
 #endif

@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <iconv.h>
-#include <locale.h>
 #include <malloc.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -37,12 +36,11 @@ static void libraries_prepare(void)
 {
     unsigned char digest[32];
 
-    digester_free(digester_new(~0u));                       /* OpenSSL's configuration */
-    check(blake2b_256_of_file(-1, digest) == ERR_IO);       /* libsodium */
-    json_object_seed(0);                                    /* /dev/urandom */
-    tzset();                                                /* dates in zip files */
-    (void)iconv_open("UTF-8", "UTF-16LE");                  /* names in archives */
-    (void)newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0); /* letters outside ASCII */
+    digester_free(digester_new(~0u));                 /* OpenSSL's configuration */
+    check(blake2b_256_of_file(-1, digest) == ERR_IO); /* libsodium */
+    json_object_seed(0);                              /* /dev/urandom */
+    tzset();                                          /* dates in zip files */
+    (void)iconv_open("UTF-8", "UTF-16LE");            /* names in archives */
 }
 
 /* When memory runs out, the kernel then ends a helper and not the server, unless it ends the whole cgroup. */

@@ -101,7 +101,6 @@ READMES = {
     "both": {"README": "see the other", "readme.md": "Søren", "README.txt": "see the other"},
     "UTF-16": {"README.md": "Søren".encode("utf-16")},
     "UTF-8 with a mark": {"README.md": "Søren".encode("utf-8-sig")},
-    "Latin-1": {"README.md": "Søren".encode("latin-1")},
 }
 
 
@@ -112,6 +111,12 @@ def test_readmes_as_publishers_name_and_save_them(site, case):
     assert readme_of(site, "npm", tarball) == "Søren"
     gem = {"metadata.gz": gzip.compress(GEM.encode()), "data.tar.gz": packed(READMES[case])}
     assert readme_of(site, "gem", packed(gem, "w")) == "Søren"
+
+
+def test_a_readme_that_is_not_utf8_keeps_its_other_characters(site):
+    files = {"package/package.json": '{"name": "lib", "version": "1.0.0"}'}
+    files["package/README.md"] = "Søren, café!".encode("latin-1")
+    assert readme_of(site, "npm", packed(files)) == "S\ufffdren, caf\ufffd!"
 
 
 @pytest.mark.parametrize(
@@ -125,7 +130,7 @@ def test_readmes_as_publishers_name_and_save_them(site, case):
 )
 def test_an_old_sdist_has_its_description_in_a_field(site, field, readme):
     info = f"Metadata-Version: 1.1\nName: lib\nVersion: 1.0.0\n{field}Platform: UNKNOWN\n"
-    files = {"lib-1.0.0/PKG-INFO": info.encode("latin-1"), "lib-1.0.0/README.md": "the file"}
+    files = {"lib-1.0.0/PKG-INFO": info, "lib-1.0.0/README.md": "the file"}
     assert readme_of(site, "pypi", packed(files)) == readme
 
 

@@ -105,7 +105,7 @@ def test_the_first_task_of_the_readme(archive, tmp_path, public, fill):
         wait_until("the copy is listed", lambda: "ms" in node.cli("package", "list", "mirror").split())
 
 
-def test_child_processes_and_the_locale_come_from_the_archive(archive, tmp_path):
+def test_child_processes_and_unicode_tables_come_from_the_archive(archive, tmp_path):
     with Installation(archive, tmp_path / "root") as node:
         admin = node.admin()
         assert "strong" in json.dumps(admin.must("POST", "/markdown", {"text": "**bold**"}))

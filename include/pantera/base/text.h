@@ -18,10 +18,13 @@ char *base64url_encode(struct arena *a, const void *data, size_t size);
 /* Accepts both alphabets, with or without padding. NULL if the padding is wrong or unused bits
  * are not zero. The result is NUL-terminated. */
 void *base64_decode(struct arena *a, const char *text, size_t length, size_t *ret_size);
+int base64_digit(char c); /* its value in either alphabet; -1 for any other character */
 /* Compares secrets: the time depends only on `size`. */
 bool equal_constant_time(const void *a, const void *b, size_t size);
 bool utf8_valid(const char *s, size_t length);    /* no overlong forms, no surrogates */
 size_t utf8_sequence(const char *s, size_t left); /* bytes of the character at `s`; 0: not well-formed */
+/* Writes up to four bytes and returns their number. Returns 0 for a surrogate, or beyond Unicode. */
+size_t utf8_put(char *to, uint32_t character);
 
 char *text_lower(struct arena *a, const char *s); /* only ASCII letters change */
 /* Returns true if `s` ends with `suffix` and is longer than it. */

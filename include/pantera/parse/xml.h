@@ -13,7 +13,7 @@
 /* A document must be read as its format's client reads it. */
 enum xml_dialect {
     XML_STRICT,       /* in UTF-8, UTF-16 or ISO-8859-1. Required if the bytes go into another document */
-    XML_ANY_ENCODING, /* also in the other encodings of charset.h */
+    XML_ANY_ENCODING, /* also in UTF-32, and in code pages that contain ASCII */
     /* In any encoding, and with what Maven allows: HTML's entities, control characters, bytes that are not
      * UTF-8, and blanks before the declaration. A document type, elements that are nested too deep and text
      * behind the root are skipped. */

@@ -9,7 +9,6 @@
 #include <fnmatch.h>
 #include <string.h>
 
-#include "pantera/parse/charset.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
@@ -388,7 +387,6 @@ static const char *text_tidy(struct arena *a, const char *text)
         { "\u2265", ">=" }, { "<br>", " " },   { "\u2010", "-" },   { "\u2212", "-" },   { "\u00ad", "" },
     };
 
-    text = charset_decode(a, CHARSET_UTF8, text, strlen(text)).text;
     for (size_t i = 0; i < sizeof pairs / sizeof *pairs; i++)
         text = text_replace(a, text, pairs[i][0], pairs[i][1]);
     return text;
@@ -424,6 +422,10 @@ int package_list_read(struct cli *cli, struct package_list *ret)
     *ret = (struct package_list){ cli, cli_option(cli, "from"), .format = cli_option(cli, "format") };
     if (cli_file_text(cli, ret->path, &text, &why) != OK) {
         cli_say("%s: %s", ret->path, why.text);
+        return CLI_USAGE;
+    }
+    if (!utf8_valid(text, strlen(text))) {
+        cli_say("%s is not valid UTF-8. Save it as UTF-8 (in Excel, choose \"CSV UTF-8\")", ret->path);
         return CLI_USAGE;
     }
     ret->is_quiet = is_named_like_a_lock_file(ret->path); /* Some of them are plain lists. */

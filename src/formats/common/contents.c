@@ -248,7 +248,7 @@ static json_t *contents_read(const char *format, const char *path, int fd, json_
     if (has_manifest)
         json_object_set_new(result, "dependencies", dependencies_list(&c, format));
     facts_move(&c, result);
-    struct strbuf readme = charset_decode_any(&c.arena, c.readme.text.data, c.readme.text.length);
+    struct strbuf readme = charset_decode_text(&c.arena, c.readme.text.data, c.readme.text.length);
     if (readme.length)
         json_object_set_new(result, "readme", json_text_foreign(readme.text, readme.length));
     if (readme.length && c.readme_is_rst)

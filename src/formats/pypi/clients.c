@@ -60,7 +60,7 @@ static void from_metadata(struct package_contents *c, char *text, const char *ke
 {
     const char *description = "", *type = "";
 
-    text = charset_decode_any(&c->arena, text, strlen(text)).text;
+    text = charset_decode_text(&c->arena, text, strlen(text)).text;
     for (const char *line, *value; (line = contents_line(&text)) && *line;)
         if ((value = behind(line, "Description:")))
             description = description_unfold(&c->arena, value, &text);

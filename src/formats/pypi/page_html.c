@@ -155,23 +155,9 @@ static bool next_tag(struct scan *s, struct tag *ret)
 
 static size_t put_code_point(char *to, unsigned long c)
 {
-    if (c == 0 || c > 0x10ffff || (c >= 0xd800 && c < 0xe000))
-        c = 0xfffd;
-    if (c < 0x80) {
-        to[0] = (char)c;
-        return 1;
-    }
-    if (c < 0x800) {
-        to[0] = (char)(0xc0 | c >> 6), to[1] = (char)(0x80 | (c & 63));
-        return 2;
-    }
-    if (c < 0x10000) {
-        to[0] = (char)(0xe0 | c >> 12), to[1] = (char)(0x80 | (c >> 6 & 63)), to[2] = (char)(0x80 | (c & 63));
-        return 3;
-    }
-    to[0] = (char)(0xf0 | c >> 18), to[1] = (char)(0x80 | (c >> 12 & 63));
-    to[2] = (char)(0x80 | (c >> 6 & 63)), to[3] = (char)(0x80 | (c & 63));
-    return 4;
+    size_t length = c ? utf8_put(to, (uint32_t)c) : 0;
+
+    return length ? length : utf8_put(to, 0xfffd);
 }
 
 /* The named references that a file name, a version or a URL can contain: all for ASCII characters.

@@ -67,13 +67,12 @@ static void text_put(struct buf *b, const char *text)
         return;
     }
     while (left && !b->failed) {
-        unsigned char byte = (unsigned char)*text;
-        char character[5] = { (char)(0xc0 | byte >> 6), (char)(0x80 | (byte & 0x3f)) };
+        char character[5] = "";
         size_t size = utf8_sequence(text, left);
-        if (size) {
+        if (size)
             memcpy(character, text, size);
-            character[size] = 0;
-        }
+        else
+            utf8_put(character, (unsigned char)*text);
         xml_puts(b, character);
         text += size ? size : 1;
         left -= size ? size : 1;

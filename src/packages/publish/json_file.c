@@ -36,13 +36,7 @@ void json_file_free(struct json_file *s)
 
 static int base64_value(char c)
 {
-    if (c >= 'A' && c <= 'Z')
-        return c - 'A';
-    if (c >= 'a' && c <= 'z')
-        return c - 'a' + 26;
-    if (c >= '0' && c <= '9')
-        return c - '0' + 52;
-    return c == '+' ? 62 : c == '/' ? 63 : -1;
+    return c == '-' || c == '_' ? -1 : base64_digit(c);
 }
 
 static enum err piece_flush(struct piece *p)

@@ -90,12 +90,8 @@ static const char *repo_token(struct arena *a, int64_t id)
 {
     char *text = arena_alloc(a, 10);
 
-    for (int i = 0; i < 3; i++) {
-        unsigned code = 19968u + (unsigned)(id >> (24 - 12 * i) & 4095);
-        text[3 * i] = (char)(0xe0 | code >> 12);
-        text[3 * i + 1] = (char)(0x80 | (code >> 6 & 63));
-        text[3 * i + 2] = (char)(0x80 | (code & 63));
-    }
+    for (size_t i = 0, length = 0; i < 3; i++)
+        length += utf8_put(text + length, 19968u + (uint32_t)(id >> (24 - 12 * i) & 4095));
     return text;
 }
 

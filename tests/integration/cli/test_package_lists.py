@@ -45,6 +45,11 @@ def test_each_shape_gives_the_same_packages(run):
             assert {p["package"]: p["versions"] for p in json.loads(out)["packages"]} == WANTED, text
 
 
+def test_a_list_in_a_code_page_is_rejected(run):
+    code, _, err = run("maven:g:a 1.0\u20132.0\n", "affected", encoding="cp1252")
+    assert code == 2 and "Save it as UTF-8" in err, err
+
+
 def test_ranges_keep_their_meaning(run):
     text = "maven:g:a [1.0,2.0]\nmaven:g:b:1.5\npypi:c>=1.0,<2.0\nnpm:d (all versions)\nnpm:3d.js\n"
     packages = json.loads(run(text, "affected", "--json")[1])["packages"]

@@ -37,6 +37,7 @@ static void other_dates_are_read(void **state)
         { "Thursday, 01-Jan-70 00:00:00 GMT", 0 },
         { "Tuesday, 19-Jan-38 03:14:08 GMT", 2147483648 }, /* two digits: not more than 50 years on */
         { "Tue, 29 Feb 2000 12:00:00 GMT", 951825600 },
+        { "Sun, 6 nov 1994 8:49:37 GMT", 784111777 },
         { "Thu Dec 31 23:59:59 2026", 1798761599 },
         { "Sat, 31 Dec 2016 23:59:60 GMT", 1483228799 }, /* a leap second */
     };
@@ -60,8 +61,6 @@ static void what_is_no_date_is_refused(void **state)
         " Sun, 06 Nov 1994 08:49:37 GMT",
         "Sun, 06 Nov 1994 08:49:37 UTC",
         "Sun, 06 Nov 1994 08:49:37 +0000",
-        "Sun, 6 Nov 1994 08:49:37 GMT",
-        "Sun, 06 nov 1994 08:49:37 GMT",
         "Sun, 06 Foo 1994 08:49:37 GMT",
         "Sun, 00 Nov 1994 08:49:37 GMT",
         "Sun, 32 Nov 1994 08:49:37 GMT",
@@ -74,10 +73,7 @@ static void what_is_no_date_is_refused(void **state)
         "Sun, 06 Nov 1994 08:-1:37 GMT",
         "Sun, -6 Nov 1994 08:49:37 GMT",
         "Sun, 06 Nov 94 08:49:37 GMT",
-        "Sun, 06 Nov 1994 8:49:37 GMT",
         "Sun, 06 Nov +994 08:49:37 GMT",
-        "Sun,06 Nov 1994 08:49:37 GMT",
-        "Sun, 06-Nov-94 08:49:37 GMT", /* a short day's name */
         "Sunday, 06-Nov-1994 08:49:37 GMT",
         "Sunday, 31-Feb-94 08:49:37 GMT",
         "Sun Nov 06 08:49:37 94",

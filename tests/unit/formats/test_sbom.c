@@ -111,10 +111,12 @@ static void every_dialect_gives_sources_dropped_packages_and_the_tool(void **sta
 
         const char *text = text_replace(&arena, documents[i], "'", "\"");
         text = text_replace(&arena, text, "UTF-8", "UTF-16");
-        char *wide = arena_alloc(&arena, 2 * strlen(text) + 1);
+        char *wide = arena_alloc(&arena, 2 * strlen(text) + 2);
+        wide[0] = (char)0xff; /* the byte order mark */
+        wide[1] = (char)0xfe;
         for (size_t k = 0; text[k]; k++)
-            wide[2 * k] = text[k];
-        assert_int_equal(bytes_read(wide, 2 * strlen(text), false), OK);
+            wide[2 + 2 * k] = text[k];
+        assert_int_equal(bytes_read(wide, 2 + 2 * strlen(text), false), OK);
         assert_int_equal(json_array_size(inventory.items), 3);
     }
     static const char with_nul[] = "SPDXVersion: SPDX-2.3\nA: \0\nExternalRef: X purl pkg:deb/d/a@1";

@@ -41,9 +41,10 @@ static void an_error_has_the_line_of_the_original(void **state)
 
 static void broken_characters_are_replaced(void **state)
 {
-    assert_string_equal(charset_decode_any(&arena, "\xfe\xff\xd8\x34\0x\0", 7).text,
+    assert_string_equal(charset_decode_text(&arena, "\xfe\xff\xd8\x34\0x\0", 7).text,
                         CHARSET_REPLACEMENT "x" CHARSET_REPLACEMENT);
-    assert_string_equal(charset_decode_any(&arena, "x\0\0\0\0\0\x11\0", 8).text, "x" CHARSET_REPLACEMENT);
+    assert_string_equal(charset_decode_text(&arena, "\xff\xfe\0\0x\0\0\0\0\0\x11\0", 12).text,
+                        "x" CHARSET_REPLACEMENT);
 }
 
 int main(void)

@@ -238,7 +238,7 @@ static void tag_read(struct sbom *s, struct component *c, const char *tag, char 
 /* CR, LF and NUL each end a line. */
 static void tag_values_read(struct sbom *s, struct span document)
 {
-    struct strbuf text = charset_decode_any(s->arena, document.at, document.size);
+    struct strbuf text = charset_decode_text(s->arena, document.at, document.size);
     struct component c = { .is_no_package = true };
 
     for (size_t at = 0; at < text.length && !budget_spent(); at++) {
@@ -266,7 +266,7 @@ static struct span margin_skip(struct span text)
 /* Turns UTF-16, which Windows PowerShell writes, into UTF-8, and XML into JSON. */
 static enum err document_convert(struct arena *a, struct span *document, struct why *why)
 {
-    enum charset charset = charset_detect(document->at, document->size);
+    enum charset charset = charset_of_xml(document->at, document->size);
 
     if (charset != CHARSET_UTF8) {
         struct strbuf text = charset_decode(a, charset, document->at, document->size);
