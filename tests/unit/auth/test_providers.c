@@ -59,6 +59,7 @@ static void addresses_are_https(void **state)
                                        "https://i#f",
                                        "http://localhost.evil.example",
                                        "https://a b",
+                                       "http://localhost:80@i.example",
                                        "javascript:x" };
     for (size_t i = 0; i < sizeof good / sizeof *good; i++)
         assert_int_equal(

@@ -8,6 +8,7 @@
 
 #include "pantera/packages/model.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/helm/helm.h"
 #include "src/packages/publish/publication.h"
 #include "support/fx_arena.h" /* after our headers: its fail() is a macro */
 
@@ -278,6 +279,22 @@ static void a_provenance_names_its_file(void **state)
         assert_null(helm_prov_file(&arena, bad[i], strlen(bad[i]), &sum));
 }
 
+static void only_local_registries_are_reached_without_tls(void **state)
+{
+    static const char *const cases[][2] = {
+        { "localhost:5000", "http" },     { "127.0.0.2", "http" },      { "[::1]:5000", "http" },
+        { "index.example:8080", "http" }, { "index.example", "https" }, { "localhost.example", "https" },
+        { "127.example", "https" },
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const char *url = arena_printf(&arena, "oci://%s/charts/a:1.0.0", cases[i][0]);
+        assert_string_equal(
+            helm_oci_index(&arena, "http://index.example:8080/index.yaml", url, "a", "1.0.0")->url_path,
+            arena_printf(&arena, "%s://%s/v2/charts/a/manifests/1.0.0", cases[i][1], cases[i][0]));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -291,6 +308,7 @@ int main(void)
         TEST(an_index_of_others_is_yaml),
         TEST(a_provenance_names_its_file),
         TEST(charts_are_found_by_places),
+        TEST(only_local_registries_are_reached_without_tls),
     };
     return cmocka_run_group_tests_name("helm", tests, NULL, NULL);
 }
