@@ -269,7 +269,7 @@ void advise_repository_deletion(struct http_request *req, const char *name)
     const char *period = json_string_value(json_get_nested(config, "repo.keep_deleted"));
     const char *files = usage.files == 1 ? "file" : "files";
     bool is_cache = type_is_proxy(row.type) || repository_is_build_cache(reader, row.id);
-    if (!is_cache && meta_reader_schema(reader) >= V0_8 && keeping_period_ms(period) > 0)
+    if (!is_cache && keeping_period_ms(period) > 0)
         reply_warn(req, "this deletes %lld %s (%lld bytes); the deletion can be undone for %s",
                    (long long)usage.files, files, (long long)usage.bytes,
                    period ? period : KEEP_DELETED_DEFAULT);
@@ -286,8 +286,7 @@ void advise_keep_deleted(struct http_request *req, const char *name, const json_
     struct arena *a = &req->arena;
     struct repository_row row;
 
-    if (!may_repo(req->principal, name, REPO_READ) || meta_reader_schema(reader) < V0_8 ||
-        repository_get(reader, a, name, &row) != OK)
+    if (!may_repo(req->principal, name, REPO_READ) || repository_get(reader, a, name, &row) != OK)
         return;
     const json_t *old = json_in(a, json_loads(row.config, 0, NULL));
     int64_t period_ms = keeping_period_ms(json_string_at(repo, "keep_deleted"));

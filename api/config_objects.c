@@ -91,7 +91,6 @@ bool config_object_enter(struct http_request *req)
     struct api_call *call = req->call;
     struct meta_reader *r = worker_of(req)->reader;
     const char *described = json_string_at(call->description, "object");
-    struct why why;
 
     if (!described)
         return true;
@@ -110,14 +109,6 @@ bool config_object_enter(struct http_request *req)
     if (source && (!(source = header_text(a, source)) || !*source || strlen(source) > LIMIT_PATH)) {
         reply_fail_text(req, ERR_BAD_REQUEST, "Pantera-Source must be a short percent-encoded string");
         return false;
-    }
-    /* A leader of 0.3.0 ignores the condition, so this node answers for what it sees. */
-    if (is_shown && meta_reader_schema(r) < V0_4) {
-        struct config_object object = config_object_get(r, a, kind, name);
-        if (config_object_matches(&object, if_match, &why) != OK) {
-            reply_refuse(req, ERR_PRECONDITION, &why);
-            return false;
-        }
     }
     const char *owner = config_object_source(r, a, kind, name);
     if (!owner && strcmp(kind, "user") == 0) /* the routes of users also change service accounts */
@@ -194,20 +185,12 @@ bool config_object_changed(struct http_request *req, json_t *result)
 
 /* --- marks --- */
 
-/* Clients ask this before a dry run, which a node of 0.3.0 would carry out for real. */
 void config_objects_list(struct http_request *req)
 {
     struct meta_reader *r = worker_of(req)->reader;
     json_t *mark;
     size_t i;
 
-    if (meta_reader_schema(r) < V0_4) {
-        reply_refuse(
-            req, ERR_CONFLICT,
-            &(struct why){
-                "dry runs and source tracking require cluster version 0.4.0; finish the upgrade first" });
-        return;
-    }
     json_t *marks = json_in(&req->arena, config_objects_marked(r, &req->arena)), *items = json_array();
     json_array_foreach (marks, i, mark)
         if (may_read_object(req, json_get_text(mark, "kind"), json_get_text(mark, "name")))

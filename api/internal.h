@@ -106,8 +106,7 @@ void token_revoke(struct http_request *req, const char *user, const char *id, co
  *     token that is exchanged for them; NULL: the user has just signed in --- */
 void session_begin(struct http_request *req, const struct principal *p, const struct principal *spent);
 /* Proposes `op` (takes args), which revokes all tokens of the caller. `session` has the caller's
- * new tokens, {token, refresh_token, expires_in}, borrowed; NULL after an error, or if the leader
- * runs an older version. */
+ * new tokens, {token, refresh_token, expires_in}, borrowed; NULL after an error. */
 typedef void session_replaced_cb(struct http_request *req, enum err e, const struct why *why,
                                  json_t *session);
 void session_replace(struct http_request *req, const char *op, json_t *args, session_replaced_cb *done);

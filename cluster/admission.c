@@ -79,7 +79,7 @@ static bool known_here(struct cluster *c, int id)
 
 bool admission_excludes(struct cluster *c, int id)
 {
-    return c->replica.schema >= V0_2 && meta_excluded(c->reader, id);
+    return meta_excluded(c->reader, id);
 }
 
 bool admission_welcome(struct cluster *c, int id)
@@ -204,12 +204,6 @@ static void on_recorded(struct proposal *done)
 
 void admission_record(struct cluster *c, bool add, int id, const char *address, struct proposal *command)
 {
-    if (c->replica.schema < V0_2 &&
-        !json_object_get(command->args,
-                         "is_remote")) { /* an older schema, until every member runs this version */
-        members_change(c, add, id, address, command);
-        return;
-    }
     struct errand *e = calloc(1, sizeof *e);
     check(e != NULL);
     *e = (struct errand){ .cluster = c, .command = command, .add = add, .id = id };

@@ -17,12 +17,6 @@
 
 enum { JUDGE_EVERY_MS = 1000 };
 
-/* Older releases neither read chained entries nor report their chain. */
-bool agreement_is_on(const struct cluster *c)
-{
-    return c->replica.schema >= V0_4;
-}
-
 /* --- the leader's own chain --- */
 
 void agreement_applied(struct cluster *c)
@@ -66,14 +60,14 @@ void agreement_report_read(struct cluster *c, struct peer *p, struct cursor *at)
 {
     uint64_t index = cursor_u64(at), chain = cursor_u64(at), own_index = node_applied(c);
 
-    if (at->bad || !c->leader || !guard_own_applied(&c->guard)) /* older releases send no chain */
+    if (at->bad || !c->leader || !guard_own_applied(&c->guard))
         return;
     const struct trail_entry *own = index ? trail_at(&c->agreement, index) : NULL;
     if (!own) {
         p->chain = (struct peer_chain){ 0 };
     } else if (index <= own_index && chain == own->chain) { /* a leader applies each entry first */
         p->chain = (struct peer_chain){ .matched = index };
-    } else if (agreement_is_on(c) && (!p->chain.forked_at || p->chain.chain != chain)) {
+    } else if (!p->chain.forked_at || p->chain.chain != chain) {
         p->chain = (struct peer_chain){ .forked_at = index < own_index ? index : own_index, .chain = chain };
         log_warn("cluster", "the replica of node %d differs from the leader's replica at log entry %llu",
                  p->id, (unsigned long long)index);
@@ -86,7 +80,7 @@ bool agreement_reaches(struct cluster *c, uint64_t index)
 {
     unsigned count = 1;
 
-    if (!agreement_is_on(c) || index <= c->agreement.confirmed)
+    if (index <= c->agreement.confirmed)
         return true;
     for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
         count += p->chain.matched >= index && peer_is_voter(c, p);

@@ -258,7 +258,7 @@ static void propose_migration(struct cluster *c, int number)
 /* Nobody can outvote the only voter, so its own replica must never skip one of its entries. */
 static enum entry_kind changeset_kind(const struct cluster *c)
 {
-    return agreement_is_on(c) && voters_count(c) > 1 ? ENTRY_CHAINED : ENTRY_CHANGESET;
+    return voters_count(c) > 1 ? ENTRY_CHAINED : ENTRY_CHANGESET;
 }
 
 /* --- on the writer's thread --- */
@@ -386,7 +386,7 @@ static void execute_waiting(struct cluster *c)
     b->id = batch_id_new(b->now_ms);
     b->key = cluster_seal_key(c);
     b->is_background = taken[0]->flags & OP_BACKGROUND;
-    b->has_receipts = receipts_are_on(c);
+    b->has_receipts = !c->alone;
     buf_init(&b->receipts, ENTRY_RECEIPTS_MAX);
     b->count = count;
     for (unsigned i = 0; i < count; i++) {
@@ -404,8 +404,7 @@ static void execute_waiting(struct cluster *c)
 }
 
 /* Proposes the next entry if none is in flight. Migrations come first, because
- * waiting operations may need them. A new cluster has no tables until all its members have said
- * which migrations they know. */
+ * waiting operations may need them. */
 void batch_step(struct cluster *c)
 {
     if (c->in_flight || handover_is_under_way(c) || c->stopping || !guard_own_applied(&c->guard))
@@ -416,7 +415,7 @@ void batch_step(struct cluster *c)
         return;
     if (upgrade_is_due(c))
         propose_migration(c, c->replica.schema + 1);
-    else if (c->queue && c->replica.schema >= V0_1 && lease_leader_valid(c))
+    else if (c->queue && c->replica.schema >= SCHEMA_FLOOR && lease_leader_valid(c))
         execute_waiting(c);
 }
 

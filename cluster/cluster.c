@@ -73,6 +73,11 @@ bool cluster_current(const struct cluster *c)
     return clock_mono_us() < atomic_load(&((struct cluster *)(uintptr_t)c)->current_until_us);
 }
 
+bool cluster_is_migrating(const struct cluster *c)
+{
+    return atomic_load(&((struct cluster *)(uintptr_t)c)->is_below_floor);
+}
+
 bool cluster_is_leader(const struct cluster *c)
 {
     return atomic_load(&((struct cluster *)(uintptr_t)c)->is_leader);

@@ -491,7 +491,7 @@ void compare_step(struct cluster *c)
     struct comparison *cmp = c->comparison;
     uint64_t now = clock_mono_us();
 
-    if (!agreement_confirms_leader(c) || upgrade_pauses_reads(c))
+    if (!agreement_confirms_leader(c) || c->replica.is_below_floor)
         return;
     unsigned others = members_review(c);
     if (!cmp->hurries && repairable_member(c))

@@ -10,8 +10,8 @@
  * A *verdict* is the present result of the probes of one bucket. dependencies_step makes this node's report,
  * calls traffic_decide, and sends the report. others_have has the rule for that decision.
  *
- * A report is JSON: {serves, lost_storage?, failures, probes}. Nodes with nothing to report send none, and
- * neither do nodes of 0.5.0, so these never count towards the majority. */
+ * A report is JSON: {serves, lost_storage?, failures, probes}. Nodes with nothing to report send none, so
+ * these never count towards the majority. */
 #include <stdlib.h>
 #include <string.h>
 

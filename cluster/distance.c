@@ -38,10 +38,9 @@ void distances_write(const struct cluster *c, struct buf *b)
         }
 }
 
-/* Leaders before 0.7.0 send nothing. */
 void distances_read(struct cluster *c, struct cursor *at)
 {
-    for (unsigned count = cursor_left(at) ? cursor_u8(at) : 0; count > 0; count--) {
+    for (unsigned count = cursor_u8(at); count > 0; count--) {
         struct peer *p = peer_find(c, (int)cursor_u32(at));
         uint64_t round_trip_us = cursor_u64(at);
         if (p && !at->bad)

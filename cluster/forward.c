@@ -35,7 +35,7 @@ static struct forward *forward_add(struct cluster *c, struct proposal *p, int le
     struct forward *f = malloc(sizeof *f);
     check(f != NULL);
     /* The cluster's own commands are no operations on the replica. */
-    bool gets_receipt = receipts_are_on(c) && strncmp(p->op, "cluster.", 8) != 0;
+    bool gets_receipt = !c->alone && strncmp(p->op, "cluster.", 8) != 0;
     *f = (struct forward){ .next = c->forwards,
                            .proposal = p,
                            .to = leader,
@@ -137,12 +137,12 @@ bool forward_received(struct cluster *c, int from, const void *data, size_t size
     uint64_t id = cursor_u64(&at);
     uint32_t timeout_ms = cursor_u32(&at);
     const char *op = cursor_blob(&at, &op_size), *args = cursor_blob(&at, &args_size);
-    raft_term term = cursor_left(&at) ? cursor_u64(&at) : 0; /* 0.7.0 sends none, and repeats nothing */
+    raft_term term = cursor_u64(&at);
     struct remote *r;
     if (at.bad || op_size >= sizeof r->op || args_size > LIMIT_OP_ARGS)
         return false;
     if (attempt_is_overtaken(c, from, id) || !c->running || !c->leader || c->stopping ||
-        (term && term != c->raft.current_term)) {
+        term != c->raft.current_term) {
         refuse(c, from, id);
         return true;
     }
@@ -174,7 +174,7 @@ void forward_answer(struct cluster *c, struct proposal *p)
     buf_blob(&b, name, strlen(name)); /* names, not numbers: versions may differ */
     buf_blob(&b, p->why.text, strlen(p->why.text));
     buf_blob(&b, result ? result : "", result ? strlen(result) : 0);
-    if (p->err && *p->why.text) { /* 0.4.0 neither sends nor reads these */
+    if (p->err && *p->why.text) {
         buf_blob(&b, cause_name(p->why.cause), strlen(cause_name(p->why.cause)));
         buf_blob(&b, p->why.culprit, strlen(p->why.culprit));
     }
@@ -203,12 +203,10 @@ static void cause_read(struct cursor *at, struct why *why)
     const char *cause = cursor_blob(at, &cause_size), *culprit = cursor_blob(at, &culprit_size);
     char name[32];
 
-    if (at->bad) {
-        why->cause = cause_received(NULL, why->text);
+    if (at->bad)
         return;
-    }
     snprintf(name, sizeof name, "%.*s", (int)cause_size, cause);
-    why->cause = cause_received(name, why->text);
+    why->cause = cause_by_name(name);
     snprintf(why->culprit, sizeof why->culprit, "%.*s", (int)culprit_size, culprit);
 }
 
@@ -289,7 +287,7 @@ bool forward_result(struct cluster *c, int from, const void *data, size_t size)
     if (why_size >= sizeof f->why.text)
         why_size = sizeof f->why.text - 1;
     memcpy(f->why.text, why, why_size);
-    if (f->err)
+    if (f->err && why_size)
         cause_read(&at, &f->why);
     f->result = result_size ? json_loadb(result, result_size, JSON_DECODE_ANY, NULL) : NULL;
     f->index = index;

@@ -43,7 +43,6 @@ void forward_settle(struct cluster *c, struct forward *f, const struct proposal 
 void forward_stop(struct cluster *c); /* raft is closed: ends the attempts that wait for this replica */
 
 /* receipt.c */
-bool receipts_are_on(const struct cluster *c);
 /* Any thread. Returns false if the entry has no room for further receipts. */
 bool receipt_append(struct buf *receipts, uint64_t attempt_id, const json_t *result);
 /* Call it for each committed entry, when this replica has applied it. */

@@ -35,8 +35,6 @@ void health_read(struct cursor *at, struct health *ret)
 {
     size_t size;
 
-    if (cursor_left(at) == 0) /* older versions do not send it */
-        return;
     ret->disk = cursor_u8(at);
     ret->inspection = cursor_u8(at);
     ret->outvoted = cursor_u8(at);
@@ -201,12 +199,9 @@ static bool majority_has_room(struct cluster *c)
     return 2 * count > voters_count(c);
 }
 
-/* Releases before 0.4.0 tell of their disk only while they get the log, so they cannot stand aside. */
 static bool stands_aside_for_disk(struct cluster *c, int id, enum disk_state least)
 {
-    bool can = id == c->options->id || *peer_find(c, id)->hello.version;
-
-    return can && health_of(c, id)->disk >= least && (member_is_remote(c, id) || majority_has_room(c));
+    return health_of(c, id)->disk >= least && (member_is_remote(c, id) || majority_has_room(c));
 }
 
 bool member_stands_aside(struct cluster *c, int id)

@@ -63,7 +63,6 @@ struct peer_chain {     /* from the peer's last report in this term */
     uint64_t forked_at; /* since this entry it has had `chain`, which is not ours; 0: no */
     uint64_t chain;
 };
-bool agreement_is_on(const struct cluster *c);
 void agreement_elected(struct cluster *c);
 void agreement_applied(struct cluster *c); /* after each entry */
 void agreement_report_write(struct cluster *c, struct buf *b);

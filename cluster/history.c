@@ -3,11 +3,9 @@
  * may hold an older state, or changes that the cluster has never seen. These rules keep such a node
  * from doing harm:
  *
- *   1. The node serves nothing until its replica has matched the leader's. With each lease the
- *      leader sends the index of the last entry that changed its own replica, and a hash chain over
- *      all entries up to it. Both are stored in the transaction of the change (storage/meta). The
- *      node compares them when it has applied the same entry. From cluster version 0.4.0 on, the
- *      leader compares instead, because it may be the wrong one (agreement.c).
+ *   1. The node serves nothing until its replica has matched the leader's. It reports the index of
+ *      its last change and a hash chain over all entries up to it, and the leader compares them
+ *      (agreement.c). Both are stored in the transaction of the change (storage/meta).
  *   2. The node votes for no candidate whose log ends before an entry that it or another member has
  *      applied. Such an entry is committed, and only voters that have forgotten it could help that
  *      candidate to win.
@@ -117,48 +115,6 @@ void history_repeated(struct cluster *c, uint64_t index, uint64_t batch_id)
     history_diverged(c, text);
 }
 
-static void mismatch(struct cluster *c, uint64_t index, const struct meta_history *own)
-{
-    char text[160];
-    snprintf(text, sizeof text,
-             "the leader has different data at log entry %llu (this node's last change is entry %llu)",
-             (unsigned long long)index, (unsigned long long)own->index);
-    history_diverged(c, text);
-}
-
-/* After each applied entry: compares our history if this is the entry that the leader named. */
-void history_applied(struct cluster *c)
-{
-    struct meta_history own = c->replica.history;
-    if (!c->expected_index)
-        return;
-    if (own.index < c->expected_index)
-        return;
-    if (own.index != c->expected_index || own.chain != c->expected_chain)
-        mismatch(c, c->expected_index, &own);
-    c->expected_index = 0;
-    c->proved_term = c->expected_term;
-}
-
-/* `index` is the entry that last changed the leader's replica. The leader had applied
- * everything that was committed before it led, and messages keep their order. So if our replica
- * has a later change, this change does not belong to the cluster. True: our replica has matched
- * the leader's in this term. */
-bool history_matches(struct cluster *c, uint64_t index, uint64_t chain)
-{
-    struct meta_history own = c->replica.history;
-    if (own.index > index || (own.index == index && own.chain != chain))
-        mismatch(c, index, &own);
-    if (own.index == index) {
-        c->proved_term = c->raft.current_term;
-    } else if (!c->expected_index) {
-        c->expected_index = index;
-        c->expected_chain = chain;
-        c->expected_term = c->raft.current_term;
-    }
-    return c->proved_term == c->raft.current_term;
-}
-
 /* --- rules 3 and 5 --- */
 
 /* While we are the only member, another node can lead our term or a later one only with a vote or a
@@ -221,7 +177,7 @@ void history_claim(struct cluster *c, struct claim *ret)
     ret->term = c->raft.current_term;
     ret->applied = replica;
     ret->applied_term = history_term_of(c, replica);
-    if (!ret->applied_term) { /* an older version gave the copy, which is ahead of the log */
+    if (!ret->applied_term) { /* the folder has an early release's copy, which is ahead of the log */
         ret->applied = applied;
         ret->applied_term = guard_term_of(&c->guard, applied);
     }

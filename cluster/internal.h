@@ -89,8 +89,7 @@ struct hello {
     char cluster_id[37];
     int schema_known;
     char address[128];
-    /* Older versions do not send the following fields. The members in the node's configuration, and
-     * the index of the log entry with that configuration. */
+    /* The members in the node's configuration, and the index of the log entry with that configuration. */
     uint64_t configuration_index;
     unsigned member_count;
     int members[MOST_MEMBERS];
@@ -102,13 +101,19 @@ struct hello {
     bool upgrade_hold; /* it was started with a hold */
     bool has_libs3;    /* its program was built with that library */
     bool is_remote;    /* by its own settings */
-    char version[24];  /* of its program; "" before 0.4.0 */
+    char version[24];  /* of its program */
     struct health health;
-    int origin;           /* as in cluster.copied */
-    bool may_be_restored; /* A restore gave it its `recoveries`, or its release does not say. */
+    int origin;       /* as in cluster.copied */
+    bool is_restored; /* A restore gave it its `recoveries`. */
 };
 
 struct link; /* link.c */
+
+struct floor {            /* floor.c */
+    struct proposal step; /* of a rewrite */
+    bool is_proposing;
+    uint64_t retry_at_us, report_at_us;
+};
 
 enum { MOST_COMPLAINTS = 16, COMPLAINT_BYTES = 512, REFUSAL_BYTES = 448 };
 struct complaint { /* a logged warning, not repeated before `until_us` */
@@ -205,7 +210,7 @@ struct cluster {
 
     /* shared: any thread */
     _Atomic uint64_t current_until_us; /* this node may answer reads until then; 0: it may not */
-    _Atomic bool is_leader;
+    _Atomic bool is_leader, is_below_floor;
     _Atomic bool is_leaving;             /* an operator removes this node */
     _Atomic unsigned proposals;          /* of this process, whose on_done has not returned */
     const struct seal_key *_Atomic keys; /* keys.c; NULL: this node has none yet */
@@ -336,6 +341,7 @@ struct cluster {
 
     /* upgrades (upgrade.c) */
     int migrating_to; /* the schema that this leader has decided on */
+    struct floor floor;
 
     /* admission (admission.c) */
     uint64_t greeted_index; /* index of the configuration in the last HELLO that we sent */
@@ -356,10 +362,7 @@ struct cluster {
     _Atomic bool key_file_incomplete;
 
     /* history (history.c) */
-    uint64_t applied_at_start;               /* the last entry in the replica when this process began */
-    raft_term proved_term;                   /* the last term in which our replica matched the leader's */
-    uint64_t expected_index, expected_chain; /* entry and chain to compare with ours; 0: none */
-    raft_term expected_term;
+    uint64_t applied_at_start; /* the last entry in the replica when this process began */
     uint64_t vote_warned_us;
 
     /* replica copies (resync.c) */
@@ -544,8 +547,6 @@ void history_greeted(struct cluster *c, const struct hello *h); /* before any ot
 bool history_log_is_behind(struct cluster *c);                  /* it ends before the replica's last entry */
 void history_leave(struct cluster *c) __attribute__((noreturn));
 void history_repeated(struct cluster *c, uint64_t index, uint64_t batch_id);
-void history_applied(struct cluster *c);
-bool history_matches(struct cluster *c, uint64_t index, uint64_t chain);
 /* The result is the term of an applied entry, or 0 if this node does not know it. */
 uint64_t history_term_of(struct cluster *c, uint64_t index);
 void history_claim(struct cluster *c, struct claim *ret);
@@ -600,14 +601,17 @@ void removal_step(struct cluster *c);
 void removal_stop(struct cluster *c);
 
 /* upgrade.c */
-int upgrade_schema_for_old_leaders(struct cluster *c);
-bool upgrade_is_due(struct cluster *c);       /* leader: the next entry must be a migration */
-bool upgrade_pauses_reads(struct cluster *c); /* leader: no node may have a lease */
+bool upgrade_is_due(struct cluster *c); /* leader: the next entry must be a migration */
 bool upgrade_counts_node(struct cluster *c, int id);
 const char *upgrade_node_version(struct cluster *c, int id); /* as the node said last; NULL: not known */
 /* UNAVAILABLE: some node could not honour this change, now or after the operator has gone back. */
 enum err upgrade_refuses(struct cluster *c, const char *op, const json_t *args, struct why *why);
 json_t *upgrade_status(struct cluster *c);
+
+/* floor.c */
+enum err floor_start_check(struct cluster *c, struct why *why);
+bool floor_peer_check(struct cluster *c, struct peer *p, const struct hello *h); /* false: it is rejected */
+void floor_step(struct cluster *c);
 
 /* resync.c */
 bool resync_fetch(struct cluster *c, int from, const void *data, size_t size);
@@ -640,7 +644,7 @@ bool witnesses_vouch_for_copy(const struct cluster *c);
 /* waiting.c */
 void waiting_step(struct cluster *c);
 
-/* probe.c. A node that hangs, or has a release before 0.5.0, may have data. */
+/* probe.c. A node that hangs may have data. */
 enum probe_result { PROBE_ABSENT, PROBE_EMPTY, PROBE_MAY_HAVE_DATA };
 enum probe_result probe_peer(struct tls_context *context, const struct cluster_peer *peer);
 

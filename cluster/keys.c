@@ -17,8 +17,6 @@
 #include "pantera/base/text.h"
 
 enum { TELL_EVERY_MS = 1000, ROTATE_MS = 8000, ID_CHARS = 8, KEY_FRAME_BYTES = MOST_KEYS * 64 };
-/* Release 0.2.0, which knows schemas up to 32, accepts and keeps only four keys. */
-enum { FEW_KEYS = 4, FEW_KEYS_SCHEMA = 32 };
 
 /* --- the list --- */
 
@@ -124,20 +122,9 @@ bool keys_kept(struct cluster *c, int from, const void *data, size_t size)
     return true;
 }
 
-static bool keeps_few(const struct peer *p)
-{
-    return p->greeted && p->hello.schema_known <= FEW_KEYS_SCHEMA;
-}
-
-/* How many keys of the list a member gets. */
-static unsigned share_of(const struct cluster *c, const struct peer *p)
-{
-    return keeps_few(p) && c->key_list->count > FEW_KEYS ? FEW_KEYS : c->key_list->count;
-}
-
 static bool has_confirmed(const struct cluster *c, const struct peer *p)
 {
-    size_t size = (size_t)share_of(c, p) * ID_CHARS;
+    size_t size = (size_t)c->key_list->count * ID_CHARS;
     return strlen(p->key_ids) == size && memcmp(p->key_ids, c->key_list->ids, size) == 0;
 }
 
@@ -145,7 +132,7 @@ static void send_keys(struct cluster *c, const struct peer *p)
 {
     struct buf b;
     buf_init(&b, KEY_FRAME_BYTES);
-    for (unsigned i = 0; i < share_of(c, p); i++) {
+    for (unsigned i = 0; i < c->key_list->count; i++) {
         const struct seal_key *k = &c->key_list->keys[i];
         buf_blob(&b, k->id, strlen(k->id));
         buf_blob(&b, k->key, sizeof k->key);
@@ -241,20 +228,11 @@ void keys_rotate(struct cluster *c, struct proposal *command)
 /* CONFLICT: one more key would push the oldest one out of a member's list. */
 static enum err room_for_key(struct cluster *c, struct why *why)
 {
-    const struct raft_configuration *conf = &c->raft.configuration;
     if (c->key_list->count == MOST_KEYS)
         return fail(why, ERR_CONFLICT,
                     "the cluster has reached the limit of %d keys; back up cluster.key, stop all nodes, and "
                     "delete the oldest keys (the last lines) from that file on every node",
                     MOST_KEYS);
-    for (unsigned i = 0; c->key_list->count >= FEW_KEYS && i < conf->n; i++) {
-        const struct peer *p = peer_find(c, (int)conf->servers[i].id);
-        if (p && p->id != c->options->id && keeps_few(p))
-            return fail(why, ERR_CONFLICT,
-                        "node %d runs an old version that cannot store another key; upgrade that node before "
-                        "you rotate the key",
-                        p->id);
-    }
     return OK;
 }
 

@@ -35,10 +35,9 @@
 enum { NEARLY_THERE = 256 };    /* a member fewer entries behind: acknowledgements already wait for it */
 enum { ENTRY_EVERY_US = 1000 }; /* under full load, so a distant member seems to be further behind */
 
-/* Releases before 0.8.0 send no durations, and expect that all nodes have the same settings. */
-static unsigned duration_read(struct cursor *at, unsigned own_ms)
+static unsigned duration_read(struct cursor *at)
 {
-    unsigned ms = cursor_left(at) > 0 ? cursor_u32(at) : own_ms;
+    unsigned ms = cursor_u32(at);
     return ms < DURATION_MAX_MS ? ms : DURATION_MAX_MS;
 }
 
@@ -82,7 +81,7 @@ bool lease_leader_valid(struct cluster *c)
 void lease_refresh(struct cluster *c)
 {
     bool good = c->leader && !c->transferring && !c->stop_posted && agreement_confirms_leader(c) &&
-                !c->health.outvoted && !upgrade_pauses_reads(c);
+                !c->health.outvoted && !c->replica.is_below_floor;
     atomic_store(&c->current_until_us, good ? right_until(c) : 0);
 }
 
@@ -213,9 +212,8 @@ static void grant(struct cluster *c, struct peer *p, uint64_t member_time)
     buf_u64(&b, c->raft.current_term);
     buf_u64(&b, member_time);
     buf_u32(&b, c->options->lease_ms);
-    struct meta_history history = c->replica.history;
-    buf_u64(&b, history.index);
-    buf_u64(&b, agreement_is_on(c) ? 0 : history.chain); /* 0: the leader has compared */
+    buf_u64(&b, 0); /* two unused fields, which 0.8.0 reads */
+    buf_u64(&b, 0);
     buf_u8(&b, (uint8_t)lease_worst_disk(c, NULL));
     p->lease_until_us = clock_mono_us() + at_most_us(c->options->lease_ms);
     peer_send(c, p->id, FRAME_GRANT, &b);
@@ -253,8 +251,8 @@ bool lease_pong(struct cluster *c, int from, const void *data, size_t size)
     p->hello.health.disk = disk;
     agreement_report_read(c, p, &at);
     p->progress = progress_report_read(&at);
-    promise_received(c, p, our_time, duration_read(&at, c->options->election_ms));
-    leases_inherit(c, duration_read(&at, c->options->lease_ms));
+    promise_received(c, p, our_time, duration_read(&at));
+    leases_inherit(c, duration_read(&at));
     if (applied > p->applied && !p->chain.forked_at)
         p->applied = applied;
     uint64_t round_trip_us = clock_mono_us() - our_time;
@@ -262,11 +260,11 @@ bool lease_pong(struct cluster *c, int from, const void *data, size_t size)
     pace_applied(c, p, clock_mono_us());
     lease_refresh(c);
     if (remote_link_is_unfit(c, p, round_trip_us) || !lease_leader_valid(c) ||
-        !agreement_confirms_leader(c) || !node_is_member(c, from, NULL) || upgrade_pauses_reads(c) ||
+        !agreement_confirms_leader(c) || !node_is_member(c, from, NULL) || c->replica.is_below_floor ||
         pace_withholds_lease(c, p) || p->chain.forked_at || member_stands_aside(c, from) ||
         !durations_are_stored(c, c->options->lease_ms))
         return true;
-    uint64_t reached = agreement_is_on(c) ? p->chain.matched : p->applied;
+    uint64_t reached = p->chain.matched;
     if (reached >= c->acked_index)
         grant(c, p, member_time);
     else if (reached && c->acked_index - reached < NEARLY_THERE + distance_travel_us(c, p) / ENTRY_EVERY_US)
@@ -287,7 +285,7 @@ bool lease_applied(struct cluster *c, int from, const void *data, size_t size)
     if (!c->running || !p || term != c->raft.current_term)
         return true;
     agreement_report_read(c, p, &at);
-    leases_inherit(c, duration_read(&at, c->options->lease_ms));
+    leases_inherit(c, duration_read(&at));
     if (index > p->applied && !p->chain.forked_at) {
         p->applied = index;
         pace_applied(c, p, clock_mono_us());
@@ -334,7 +332,7 @@ bool lease_ping(struct cluster *c, int from, const void *data, size_t size)
     if (!node_follows(c, from, term))
         return true;
     distances_read(c, &at);
-    unsigned lease_ms = duration_read(&at, c->options->lease_ms);
+    unsigned lease_ms = duration_read(&at);
     uint64_t now = clock_mono_us(), until_us = now + (uint64_t)c->options->election_ms * 1000;
     if (c->lease_term != term) { /* a new term ends older leases */
         atomic_store(&c->current_until_us, 0);
@@ -371,16 +369,16 @@ bool lease_grant(struct cluster *c, int from, const void *data, size_t size)
     struct cursor at = cursor_of(data, size);
     uint64_t term = cursor_u64(&at), our_time = cursor_u64(&at);
     uint32_t lease_ms = cursor_u32(&at);
-    bool told = cursor_left(&at) > 0; /* older versions do not send it */
-    uint64_t index = told ? cursor_u64(&at) : 0, chain = told ? cursor_u64(&at) : 0;
+    cursor_u64(&at); /* two unused fields */
+    cursor_u64(&at);
+    uint8_t worst_disk = cursor_u8(&at);
     if (at.bad || lease_ms > DURATION_MAX_MS)
         return false;
     if (!c->running || c->leader || c->stopping || term != c->raft.current_term || term != c->lease_term ||
-        node_leader(c) != from || c->replica.schema == 0 || c->diverged || c->health.outvoted ||
-        !member_has_joined(c, c->options->id) || (chain && !history_matches(c, index, chain)))
+        node_leader(c) != from || c->replica.is_below_floor || c->diverged || c->health.outvoted ||
+        !member_has_joined(c, c->options->id))
         return true;
-    if (cursor_left(&at) > 0) /* older versions do not send it */
-        atomic_store(&c->worst_disk, cursor_u8(&at));
+    atomic_store(&c->worst_disk, worst_disk);
     uint64_t until = our_time + at_least_us(lease_ms);
     if (until > atomic_load(&c->current_until_us))
         atomic_store(&c->current_until_us, until);

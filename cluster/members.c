@@ -287,7 +287,7 @@ bool members_join_ready(struct cluster *c, int from, const void *data, size_t si
     size_t id_size, key_id_size, key_size;
     const char *id = cursor_blob(&at, &id_size), *key_id = cursor_blob(&at, &key_id_size),
                *key = cursor_blob(&at, &key_size);
-    unsigned recoveries = cursor_left(&at) ? cursor_u32(&at) : 0; /* not in older versions */
+    unsigned recoveries = cursor_u32(&at);
     struct key_list keys = { .count = 1 };
     if (at.bad || id_size >= sizeof c->cluster_id || key_id_size >= sizeof keys.keys->id ||
         key_size != sizeof keys.keys->key)

@@ -331,6 +331,7 @@ static void tail(struct cluster *c)
             lease_refresh(c);
         batch_fence_step(c);
         handover_step(c);
+        floor_step(c);
         if (c->leader) {
             commit_notice_send(c);
             batch_step(c);
@@ -508,6 +509,8 @@ static void setup(struct loop *loop, void *arg)
     if (!c->reader)
         log_fatal("cluster", "%s", c->start_why.text);
     c->applied_at_start = c->replica.applied;
+    if ((c->start_err = floor_start_check(c, &c->start_why)))
+        return;
     if (!c->alone && (c->start_err = link_listen(c, &c->start_why)))
         return;
     uv_timer_init(&loop->uv, &c->tick);

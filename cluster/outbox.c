@@ -106,7 +106,7 @@ static struct kept *kept_new(uint64_t index, const struct entry *e)
 void outbox_applied(struct cluster *c, uint64_t index, const struct entry *e)
 {
     struct outbox *o = c->outbox;
-    bool keeps = e && e->kind != ENTRY_NOOP && o->is_wanted && agreement_is_on(c);
+    bool keeps = e && e->kind != ENTRY_NOOP && o->is_wanted;
     struct kept *k = keeps ? kept_new(index, e) : NULL;
 
     pthread_mutex_lock(&o->lock);
@@ -275,7 +275,7 @@ void outbox_step(struct cluster *c)
 {
     struct outbox *o = c->outbox;
 
-    if (!c->leader || !agreement_is_on(c) || !agreement_confirms_leader(c))
+    if (!c->leader || !agreement_confirms_leader(c))
         return;
     uint64_t applied = c->replica.applied;
     o->confirmed = agreement_reaches(c, applied) ? applied : c->agreement.confirmed;

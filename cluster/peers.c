@@ -63,7 +63,7 @@ void hello_write(struct cluster *c, struct buf *b)
     buf_u32(b, (uint32_t)c->options->id);
     buf_u8(b, c->running);
     buf_blob(b, c->cluster_id, strlen(c->cluster_id));
-    buf_u32(b, (uint32_t)upgrade_schema_for_old_leaders(c));
+    buf_u32(b, (uint32_t)meta_schema_known());
     buf_blob(b, c->address, strlen(c->address));
     unsigned members = c->running ? c->raft.configuration.n : 0;
     buf_u64(b, admission_index(c));
@@ -81,16 +81,13 @@ void hello_write(struct cluster *c, struct buf *b)
     buf_u32(b, c->recoveries);
     buf_blob(b, PANTERA_VERSION, strlen(PANTERA_VERSION));
     health_write(&c->health, b);
-    buf_u32(b, (uint32_t)meta_schema_known());
+    buf_u32(b, (uint32_t)meta_schema_known()); /* again, because 0.8.0 reads it here */
     buf_u32(b, (uint32_t)c->copied.origin);
     buf_u8(b, c->is_restored);
 }
 
-/* Reads the fields that older versions do not send. */
 static void hello_members(struct cursor *at, struct hello *h)
 {
-    if (cursor_left(at) == 0)
-        return;
     h->configuration_index = cursor_u64(at);
     h->member_count = cursor_u8(at);
     if (h->member_count > MOST_MEMBERS)
@@ -114,7 +111,7 @@ static void hello_members(struct cursor *at, struct hello *h)
 static void hello_version(struct cursor *at, struct hello *h)
 {
     size_t size = 0;
-    const char *version = cursor_left(at) ? cursor_blob(at, &size) : "";
+    const char *version = cursor_blob(at, &size);
     if (!at->bad && size < sizeof h->version && utf8_valid(version, size))
         memcpy(h->version, version, size);
 }
@@ -130,14 +127,14 @@ bool hello_read(const void *data, size_t size, struct hello *ret)
     const char *cluster_id = cursor_blob(&at, &id_size);
     ret->schema_known = (int)cursor_u32(&at);
     const char *address = cursor_blob(&at, &address_size);
+    if (ret->schema_known < SCHEMA_FLOOR) /* enough for hello_accept to reject it */
+        return !at.bad;
     hello_members(&at, ret);
     hello_version(&at, ret);
     health_read(&at, &ret->health);
-    if (cursor_left(&at)) /* the first number may be lower, for the sake of a hold */
-        ret->schema_known = (int)cursor_u32(&at);
-    if (cursor_left(&at))
-        ret->origin = (int)cursor_u32(&at);
-    ret->may_be_restored = !cursor_left(&at) || cursor_u8(&at);
+    cursor_u32(&at); /* the schema again */
+    ret->origin = (int)cursor_u32(&at);
+    ret->is_restored = cursor_u8(&at);
     if (at.bad || id_size >= sizeof ret->cluster_id || address_size >= sizeof ret->address)
         return false;
     memcpy(ret->cluster_id, cluster_id, id_size);
@@ -174,6 +171,8 @@ static bool foreigner_refuse(struct cluster *c, struct peer *p, const struct hel
 bool hello_accept(struct cluster *c, struct peer *p, const struct hello *h)
 {
     p->refusal[0] = '\0';
+    if (!floor_peer_check(c, p, h))
+        return false;
     if (c->running && h->member && strcmp(h->cluster_id, c->cluster_id) != 0)
         return foreigner_refuse(c, p, h);
     if (p->excluded)

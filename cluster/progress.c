@@ -150,7 +150,7 @@ void progress_report_write(const struct cluster *c, struct buf *b)
 {
     uint64_t lag_us = progress_lag_us(c);
 
-    buf_u8(b, lag_is_stalled(lag_us)); /* all that 0.5.0 reads and sends */
+    buf_u8(b, lag_is_stalled(lag_us)); /* unused, but 0.8.0 expects it */
     buf_u64(b, lag_us);
     buf_u64(b, slowest_entry_us(&c->progress));
 }
@@ -159,12 +159,9 @@ struct progress_report progress_report_read(struct cursor *at)
 {
     struct progress_report report = { 0 };
 
-    if (cursor_left(at) > 0 && cursor_u8(at))
-        report.lag_us = STALLED_US;
-    if (cursor_left(at) > 0) {
-        report.lag_us = cursor_u64(at);
-        report.slowest_entry_us = cursor_u64(at);
-    }
+    cursor_u8(at);
+    report.lag_us = cursor_u64(at);
+    report.slowest_entry_us = cursor_u64(at);
     return report;
 }
 

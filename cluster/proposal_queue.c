@@ -9,9 +9,12 @@
  * file. So when several clients upload at once, the next batch waits for as many operations as were under way
  * at the last commit, but only until GATHER_MS after it. One client alone never waits, and any operation
  * without OP_MAY_GATHER starts the batch at once. */
+#include <string.h>
+
 #include "cluster/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/meta/batch.h"
+#include "pantera/meta/upgrade.h"
 
 enum { GATHER_MS = 5, GATHER_ENOUGH = 16 };
 
@@ -68,8 +71,32 @@ static unsigned take_kind(struct cluster *c, bool background, unsigned count_max
     return count;
 }
 
+static struct proposal *take_at(struct cluster *c, struct proposal **link)
+{
+    struct proposal *p = *link;
+
+    *link = p->next;
+    if (!*link)
+        c->queue_tail = link;
+    c->queued--;
+    return p;
+}
+
+/* Below the floor, all other operations wait (floor.c). */
+static unsigned take_rewrite(struct cluster *c, struct proposal **ret)
+{
+    for (struct proposal **link = &c->queue; *link; link = &(*link)->next)
+        if (strcmp((*link)->op, REWRITE_OP) == 0) {
+            *ret = take_at(c, link);
+            return 1;
+        }
+    return 0;
+}
+
 unsigned proposal_queue_take(struct cluster *c, struct proposal *ret[MOST_BATCH_OPS])
 {
+    if (c->replica.is_below_floor)
+        return take_rewrite(c, ret);
     if (is_gathering(c))
         return 0;
     if (clock_mono_us() >= c->background_at_us && take_kind(c, true, 1, ret) > 0)
@@ -80,14 +107,8 @@ unsigned proposal_queue_take(struct cluster *c, struct proposal *ret[MOST_BATCH_
 
 struct proposal *proposal_queue_withdraw(struct cluster *c, uint64_t attempt_id)
 {
-    for (struct proposal **link = &c->queue, *p; (p = *link); link = &p->next) {
-        if (p->attempt_id != attempt_id || !forward_is_remote(p))
-            continue;
-        *link = p->next;
-        if (!*link)
-            c->queue_tail = link;
-        c->queued--;
-        return p;
-    }
+    for (struct proposal **link = &c->queue; *link; link = &(*link)->next)
+        if ((*link)->attempt_id == attempt_id && forward_is_remote(*link))
+            return take_at(c, link);
     return NULL;
 }

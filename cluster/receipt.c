@@ -25,12 +25,6 @@
 /* The last receipt of an entry may begin just below this size and be as large, with its head. */
 enum { RESULT_BYTES_MAX = ENTRY_RECEIPTS_MAX / 4 };
 
-/* Older releases cannot read an entry with receipts. */
-bool receipts_are_on(const struct cluster *c)
-{
-    return !c->alone && c->replica.schema >= V0_8;
-}
-
 /* --- in the log: u64 attempt, u8 whether the result follows, the result as a blob --- */
 
 bool receipt_append(struct buf *receipts, uint64_t attempt_id, const json_t *result)

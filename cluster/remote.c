@@ -25,7 +25,7 @@ enum {
 /* The stored role outlasts raft's, which a member loses together with its volume. */
 static bool was_added_as_remote(struct cluster *c, int id)
 {
-    return c->replica.schema >= V0_7 && meta_is_remote(c->reader, id);
+    return meta_is_remote(c->reader, id);
 }
 
 bool member_is_remote(struct cluster *c, int id)

@@ -88,7 +88,7 @@ static void refuse(struct cluster *c, int to, const char *reason)
 bool resync_fetch(struct cluster *c, int from, const void *data, size_t size)
 {
     struct cursor at = cursor_of(data, size);
-    uint64_t needed = cursor_left(&at) ? cursor_u64(&at) : 0; /* older versions do not send it */
+    uint64_t needed = cursor_u64(&at);
     if (at.bad)
         return false;
     if (!c->running || c->stopping || c->diverged)
@@ -317,8 +317,8 @@ bool resync_end(struct cluster *c, int from, const void *data, size_t size)
 {
     struct resync *r = c->resync;
     struct cursor at = cursor_of(data, size);
-    uint64_t applied = cursor_u64(&at), expected = cursor_left(&at) ? cursor_u64(&at) : 0;
-    uint64_t term = cursor_left(&at) ? cursor_u64(&at) : 0; /* older versions do not send it */
+    uint64_t applied = cursor_u64(&at), expected = cursor_u64(&at);
+    uint64_t term = cursor_u64(&at);
     char fresh[4096], path[4096];
     if (at.bad)
         return false;

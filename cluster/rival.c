@@ -133,7 +133,7 @@ static bool is_our_restore(struct cluster *c, const struct hello *h)
 {
     struct why why;
 
-    return h->may_be_restored && c->replica.schema >= V0_1 && meta_unused(c->reader, &why) == OK;
+    return h->is_restored && !c->replica.is_below_floor && meta_unused(c->reader, &why) == OK;
 }
 
 /* Returns true if the peer's HELLO may be accepted, and false if its connection must close. history_diverged

@@ -6,7 +6,7 @@
  *   for a client   status_command → query_send → on_answered → command_answer
  *   for the log    status_step    → query_send → on_answered → exclusion_log
  *
- * The question is an ordinary forwarded command, which leaders of earlier releases answer too. So it passes
+ * The question is an ordinary forwarded command, so it passes
  * through status_command itself, on this node and then on the leader. */
 #include "cluster/status.h"
 
@@ -30,12 +30,12 @@ struct status_query {
     int leader;
 };
 
-/* Returns NULL if there is no leader to ask. Before 0.7.0, a leader's status has fewer fields than ours. */
+/* Returns NULL if there is no leader to ask. */
 static struct peer *leader_to_ask(struct cluster *c)
 {
     struct peer *leader = c->leader ? NULL : peer_find(c, node_leader(c));
 
-    if (!leader || !leader->up || !leader->greeted || leader->hello.schema_known < V0_7)
+    if (!leader || !leader->up || !leader->greeted)
         return NULL;
     return leader;
 }

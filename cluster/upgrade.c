@@ -48,9 +48,7 @@ const char *upgrade_node_version(struct cluster *c, int id)
 
     if (id == c->options->id)
         return PANTERA_VERSION;
-    if (!p || !p->hello.schema_known)
-        return NULL;
-    return *p->hello.version ? p->hello.version : release_for_schema(p->hello.schema_known);
+    return p && *p->hello.version ? p->hello.version : NULL;
 }
 
 /* --- obstacles --- */
@@ -74,6 +72,13 @@ static void target_find(struct cluster *c, struct obstacles *found)
         }
 }
 
+/* Below the floor, the cluster could not serve the command that removes a lost node. A new cluster waits for
+ * all its nodes, because it may then migrate further. */
+static int away_allows(int schema)
+{
+    return schema > 0 && schema < SCHEMA_FLOOR ? SCHEMA_FLOOR : schema;
+}
+
 /* Nodes come before holds, because the operator must see to them first. */
 static void obstacles_find(struct cluster *c, struct obstacles *ret)
 {
@@ -91,7 +96,7 @@ static void obstacles_find(struct cluster *c, struct obstacles *ret)
         if (!peer_counts(c, p))
             continue;
         if (!p->greeted || !p->up)
-            obstacle_add(ret, OBSTACLE_AWAY, p->id, schema);
+            obstacle_add(ret, OBSTACLE_AWAY, p->id, away_allows(schema));
         else if (p->hello.schema_known < ret->target)
             obstacle_add(ret, OBSTACLE_OLDER, p->id, p->hello.schema_known);
         if (p->hello.upgrade_hold && !holding_node)
@@ -149,18 +154,6 @@ static int schema_allowed(struct cluster *c)
     return allowed;
 }
 
-/* A leader of 0.3.0 or before knows no holds, and migrates as far as all members say that they know. */
-int upgrade_schema_for_old_leaders(struct cluster *c)
-{
-    int schema = c->replica.schema;
-
-    if (schema < V0_1 || schema >= V0_3)
-        return meta_schema_known();
-    struct upgrade_decision decision = meta_upgrade_decision(c->reader);
-    bool held = decision.hold || (c->options->upgrade_hold && decision.in_use);
-    return held ? schema : meta_schema_known();
-}
-
 /* The first migration closes the way back, so the leader goes on to its target even if a node leaves. */
 bool upgrade_is_due(struct cluster *c)
 {
@@ -168,18 +161,11 @@ bool upgrade_is_due(struct cluster *c)
 
     if (schema >= meta_schema_known() || !guard_own_applied(&c->guard))
         return false;
+    if (schema == SCHEMA_FLOOR && c->replica.is_below_floor) /* floor.c finishes the rewrites first */
+        return false;
     if (schema >= c->migrating_to && writer_is_free(c)) /* a write under way may change the decision */
         c->migrating_to = schema_allowed(c);
     return schema < c->migrating_to;
-}
-
-/* The migrations up to 0.3.0 can take long, and a new cluster has no tables yet. Later migrations do constant
- * work, so the leases last through them. */
-bool upgrade_pauses_reads(struct cluster *c)
-{
-    int schema = c->replica.schema;
-
-    return schema < V0_1 || (schema < V0_3 && upgrade_is_due(c));
 }
 
 /* --- refusing --- */

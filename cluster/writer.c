@@ -34,6 +34,8 @@ static void replica_state_refresh(struct cluster *c)
     c->replica.applied = meta_applied(meta);
     meta_history(meta, &c->replica.history);
     c->replica.schema = meta_schema(meta);
+    c->replica.is_below_floor = meta_is_below_floor(meta);
+    atomic_store(&c->is_below_floor, c->replica.is_below_floor);
     c->replica.has_open_batch = meta_batch_open(meta);
 }
 
@@ -134,7 +136,6 @@ static void apply_done(struct cluster *c)
     if (first->was_skipped)
         atomic_store(&c->current_until_us, 0);
     progress_entry_applied(c, clock_mono_us() - first->added_us);
-    history_applied(c);
     agreement_applied(c);
     compare_applied(c);
     if (!first->was_skipped) /* If the majority has skipped it too, its operations must be sent again. */
@@ -195,8 +196,8 @@ uint64_t writer_work_age_us(const struct cluster *c)
 
     if (!w->job && !w->backlog)
         return 0;
-    /* The migrations up to 0.3.0 take long on every node, so another leader would not help. */
-    if (w->job == &apply_job && w->backlog->entry.kind == ENTRY_MIGRATE && c->replica.schema < V0_3)
+    /* The first releases' migrations take long on every node, so another leader would not help. */
+    if (w->job == &apply_job && w->backlog->entry.kind == ENTRY_MIGRATE && c->replica.is_below_floor)
         return 0;
     uint64_t since_us = w->job ? w->job_began_us : UINT64_MAX;
     if (w->backlog && w->backlog->added_us < since_us)

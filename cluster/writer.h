@@ -16,6 +16,7 @@ struct replica_state {
     uint64_t applied;
     struct meta_history history;
     int schema;
+    bool is_below_floor; /* floor.c */
     bool has_open_batch;
 };
 

@@ -236,8 +236,7 @@ static void locations_load(struct move *m)
     const char **stores = NULL;
     unsigned count = 0;
 
-    if (meta_reader_schema(m->reader) >= V0_1) /* A first start may have ended before the migrations. */
-        alias_stores(m->reader, a, &stores, &count);
+    alias_stores(m->reader, a, &stores, &count);
     m->locations = arena_alloc(a, (count + 1) * sizeof *m->locations);
     for (unsigned i = 0; i < count; i++) {
         struct location l = { .store = stores[i] };
@@ -252,6 +251,8 @@ static void locations_load(struct move *m)
 static enum err locations_follow(struct move *m, struct why *why)
 {
     for (uint64_t until_ms = clock_mono_ms() + CURRENT_WAIT_MS; !cluster_current(m->cluster);) {
+        if (cluster_is_migrating(m->cluster)) /* That takes longer the more files there are. */
+            until_ms = clock_mono_ms() + CURRENT_WAIT_MS;
         if (clock_mono_ms() > until_ms)
             return fail(why, ERR_UNAVAILABLE,
                         "cannot check whether the data folder has moved, because the metadata is not ready");

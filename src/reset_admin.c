@@ -77,6 +77,9 @@ static enum err replica_consult(struct reset_request *o, struct why *why)
     if (meta_reader_schema(reader) == 0)
         e = fail(why, ERR_NOT_FOUND,
                  "this node has no users yet; run the command on a node that has the cluster's data");
+    else if (meta_reader_schema(reader) < SCHEMA_FLOOR)
+        e = fail(why, ERR_CONFLICT,
+                 "this data is from an earlier release; start the node first, to upgrade it");
     else
         e = admin_choose(o, reader, why);
     meta_reader_close(reader);

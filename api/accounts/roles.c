@@ -65,8 +65,7 @@ static const char *text_of(struct http_request *req, const json_t *json)
     return text;
 }
 
-/* *ret gets the body's `enabled` if it changes the role. Release 0.3.0 ignored it, so a request that cannot
- * enable the role still saves it. */
+/* *ret gets the body's `enabled` if it changes the role. A request that cannot enable the role still saves it. */
 static enum err enabled_read(struct http_request *req, const char *name, json_t **ret, struct why *why)
 {
     struct meta_reader *r = worker_of(req)->reader;
@@ -79,7 +78,7 @@ static enum err enabled_read(struct http_request *req, const char *name, json_t 
         *ret = enabled;
         return is_allowed ? OK : refusal(req->principal, PERM_ROLE_ENABLE, why);
     }
-    if (!old.enabled && json_is_true(enabled) && is_allowed && meta_reader_schema(r) >= V0_4)
+    if (!old.enabled && json_is_true(enabled) && is_allowed)
         *ret = enabled;
     else if (!old.enabled && !json_is_false(enabled))
         reply_warn(req, "the role '%s' is disabled and grants no permissions until you enable it", name);

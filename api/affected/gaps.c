@@ -91,8 +91,6 @@ static void record_gaps(struct affected *f)
     if (json_object_size(related))
         gap_add(f, "related", "related advisories (query each one separately): %s",
                 json_keys_text(f->arena, related, RECORDS_SHOWN));
-    else if (!advisory_relations_ready(f->reader))
-        gap_add(f, "related", "related advisories (not recorded until the cluster upgrade is finished)");
     if (json_object_size(left_out))
         gap_add(f, "entries", "these parts of the advisory: %s", names_text(f, left_out));
 }

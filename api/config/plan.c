@@ -124,12 +124,6 @@ void config_plan_post(struct http_request *req)
     bool is_preview = json_flag_at(req->call->body, "preview") && caller_gets_preview(req->principal);
     struct why why;
 
-    if (meta_reader_schema(worker->reader) < V0_5) { /* an older leader has other rules than this node */
-        reply_refuse(
-            req, fail(&why, ERR_CONFLICT, "plans require cluster version 0.5.0; finish the upgrade first"),
-            &why);
-        return;
-    }
     if (!json_array_size(steps)) {
         reply_json(req, 200, json_pack("{s:b, s:[], s:[]}", "preview", is_preview, "answers", "order"));
         return;

@@ -236,7 +236,7 @@ static void off_report(struct http_request *req, enum err e, const struct why *w
         (void)hosting_is_on(req);
 }
 
-/* Without hosting there are no tickets, so the route needs a sign-in like the others, as it did in 0.5.0. */
+/* Without hosting there are no tickets, so the route needs a sign-in like the others. */
 void hosting_console_open(struct http_request *req)
 {
     static const struct hosting_route route = { ticket_redeem, .subject = SUBJECT_NONE,

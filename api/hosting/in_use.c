@@ -26,8 +26,7 @@ static const char *agent_name(struct flow *f)
 
 static bool agent_find(struct flow *f, struct agent *ret)
 {
-    return agents_ready(f->worker->reader) &&
-           agent_get(f->worker->reader, &f->scratch, agent_name(f), ret, NULL) == OK;
+    return agent_get(f->worker->reader, &f->scratch, agent_name(f), ret, NULL) == OK;
 }
 
 bool inventory_exists(struct meta_reader *r, struct arena *a, const char *project)

@@ -22,7 +22,7 @@ struct signing {
     struct http_listener_options listener;
     struct http_request *req; /* auth_issue needs one, and the flow's own may end */
     const char *scope;
-    char id[37]; /* of the token's row, or "" while an upgrade keeps it from getting one */
+    char id[37]; /* of the token's row */
     struct proposal proposal;
 };
 
@@ -94,16 +94,7 @@ static const char *token_sign(struct flow *f, const char *scope, int64_t lifetim
 
 const char *token_for_pulls(struct flow *f, int64_t lifetime_ms)
 {
-    struct strbuf scope = strbuf_in(&f->scratch);
-    unsigned count;
-    const char **registries = project_repositories(f->worker->reader, &f->scratch, f->project, &count);
-
-    /* Nodes of 0.6.0 understand only the entries that name a repository. */
-    strbuf_printf(&scope, "artifacts:" SCOPE_ANY_REPOSITORY ":read artifacts:%s:read", f->project);
-    for (unsigned i = 0; i < count; i++)
-        if (!strchr(registries[i], ' ')) /* a space would begin another entry of the scope */
-            strbuf_printf(&scope, " artifacts:%s:read", registries[i]);
-    return token_sign(f, scope.text, lifetime_ms);
+    return token_sign(f, "artifacts:" SCOPE_ANY_REPOSITORY ":read", lifetime_ms);
 }
 
 const char *token_for_push(struct flow *f, const char *image, int64_t lifetime_ms)

@@ -224,7 +224,7 @@ void hosted_images_report(struct periodic_run *run)
     static int64_t known_threats;
     const struct worker *w = run->worker;
 
-    if (!w->config->hosting.project_count || !agents_ready(w->reader)) {
+    if (!w->config->hosting.project_count) {
         periodic_done(run);
         return;
     }

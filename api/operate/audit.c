@@ -247,8 +247,6 @@ static void warnings_find(struct meta_reader *r, struct audit_request *s)
 
     if (query->to_ms && query->from_ms >= query->to_ms)
         warning_add(s, "the period does not end after its start; a date without a time means midnight");
-    if (query->token_id && meta_reader_schema(r) < V0_6)
-        warning_add(s, "the audit log records token ids only after the upgrade to 0.6.0 is finished");
     if (needs_changes && audit_lacks_changes(r, query->from_ms))
         warning_add(
             s, "entries from before the upgrade to 0.7.0 cannot be found by repository, package or effect; "

@@ -124,9 +124,6 @@ void busiest_accounts_get(struct http_request *req)
         reply_fail(req, ERR_BAD_REQUEST, &why);
         return;
     }
-    if (meta_reader_schema(r) < V0_6)
-        reply_warn(req,
-                   "per-account request counts are not available until the upgrade to 0.6.0 is finished");
     int64_t first_minute = (clock_wall_ms() - period_ms) / MINUTE_MS;
     json_t *items = json_array();
     req->context = items;

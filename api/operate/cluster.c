@@ -65,7 +65,6 @@ void cluster_view_get(struct http_request *req)
     cluster_get(req);
 }
 
-/* An older cluster refuses "is_remote", so it is left out for a voter. */
 static json_t *addition_of(const json_t *body)
 {
     return json_pack("{s:O, s:O, s:o*}", "id", json_object_get(body, "id"), "address",

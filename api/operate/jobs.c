@@ -70,10 +70,7 @@ void jobs_get(struct http_request *req)
         reply_refuse(req, fail(&why, ERR_NOT_FOUND, "job %lld not found", (long long)id), &why);
         return;
     }
-    json_t *job = job_json(req, &row);
-    /* The command line of 0.4.0 shows the warnings of an answer, but not those in a job's progress. */
-    reply_warn_each(req, json_get_nested(job, "progress.warnings"));
-    reply_json(req, 200, job);
+    reply_json(req, 200, job_json(req, &row));
 }
 
 void jobs_delete(struct http_request *req)

@@ -42,8 +42,7 @@ void takeover_post(struct http_request *req)
                 deletions_allow);
 }
 
-/* Only ends the hold. In 0.4.0 this was the last step of every restore, and its command line cannot take
- * over. */
+/* Only ends the hold, without taking over. */
 void restore_hold_delete(struct http_request *req)
 {
     if (takeover_get(worker_of(req)->reader).is_copy)

@@ -310,7 +310,7 @@ void waiting_fixes_find(struct periodic_run *run)
     uint64_t commit_stamp = gen_get(GEN_COMMIT, 0);
 
     if (commit_stamp == history.commit_stamp || clock_mono_ms() < history.next_listing_ms ||
-        !fixes_ready(r) || !advisories_exceed(r, 0)) {
+        !advisories_exceed(r, 0)) {
         periodic_done(run);
         return;
     }

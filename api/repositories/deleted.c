@@ -22,7 +22,8 @@
 
 enum { ROWS = 500 };
 
-/* A marker is "PATH\nID" in base64. Nodes of 0.5.0 give out the path alone. */
+/* A marker is "PATH
+ID" in base64. */
 static bool marker_read(struct arena *a, const char *marker, struct deleted_row *ret)
 {
     size_t size;
@@ -34,7 +35,7 @@ static bool marker_read(struct arena *a, const char *marker, struct deleted_row 
     if (!rest)
         return false;
     ret->path = strsep(&rest, "\n");
-    return !rest || api_number(rest, &ret->id);
+    return rest && api_number(rest, &ret->id);
 }
 
 static const char *marker_of(struct arena *a, const struct deleted_row *row)
@@ -110,7 +111,7 @@ static enum err copy_choose(struct http_request *req, const struct repo *repo, c
                     copy.path);
     bool is_default = strcmp(copy.path, path) == 0 &&
                       deleted_before(reader, a, repo->id, path, INT64_MAX, &newest) == OK && newest.id == id;
-    if (!is_default) /* only an older copy has to wait for the end of an upgrade */
+    if (!is_default)
         way->choice.deleted_id = deleted_last_of_commit(reader, &copy);
     return OK;
 }

@@ -152,7 +152,7 @@ static void deletions_reply(struct http_request *req, json_t *items, int64_t las
 {
     json_t *page = page_json(req, items, last_id);
 
-    json_object_set_new(page, "recording", json_boolean(meta_reader_schema(worker_of(req)->reader) >= V0_8));
+    json_object_set_new(page, "recording", json_true());
     reply_json(req, 200, page);
 }
 

@@ -117,8 +117,7 @@ static json_t *change_new(struct worker *w, json_t *config, const char *tag)
 
 void storage_settings_tick(struct worker *w)
 {
-    if (!rotation.is_due || clock_mono_ms() < rotation.due_ms || !cluster_current(w->cluster) ||
-        meta_reader_schema(w->reader) < V0_6)
+    if (!rotation.is_due || clock_mono_ms() < rotation.due_ms || !cluster_current(w->cluster))
         return;
     struct arena a;
     arena_init(&a);
@@ -153,10 +152,6 @@ void storage_settings_check(struct worker *w)
     /* Other kinds of credentials differ from node to node, so a test on this node proves nothing. */
     if (storage_key_id(settings, rotation.fingerprint) && blob_same_location(stored, settings)) {
         json_t *credentials = json_deep_copy(json_object_get(settings, "credentials"));
-        if (meta_reader_schema(w->reader) < V0_6 &&
-            !json_equal(json_object_get(stored, "credentials"), credentials))
-            log_warn("storage",
-                     "the access key in meta.storage has no effect until the upgrade to 0.6.0 is finished");
         json_object_set_new(stored, "credentials", credentials);
         rotation.worker = w;
         rotation.pause_ms = RETRY_FIRST_MS;

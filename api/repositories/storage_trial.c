@@ -93,11 +93,10 @@ void storage_trial_start(struct storage_trial *trial, struct worker *w, const ch
                          const json_t *config, void (*done)(struct storage_trial *trial))
 {
     json_t *stored = alias_config_open(w->reader, cluster_seal_key(w->cluster), store);
-    struct store_usage usage;
 
     *trial = (struct storage_trial){ .worker = w, .done = done };
     if (stored && blob_same_location(stored, config) && !json_equal(stored, config)) {
-        bool is_empty = store_usage_get(w->reader, store, &usage) && usage.files == 0;
+        bool is_empty = store_usage_get(w->reader, store).files == 0;
         trial->stored = json_incref(stored);
         trial->must_work = !is_empty && !has_same_credentials(stored, config);
     }

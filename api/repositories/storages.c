@@ -41,16 +41,14 @@ static json_t *item_json(struct http_request *req, int64_t repo_id, const struct
         json_in(&req->arena, alias_config_open(w->reader, cluster_seal_key(w->cluster), store));
     char fingerprint[KEY_FINGERPRINT_SIZE];
     const char *key_id = storage_key_id(clear, fingerprint);
-    struct store_usage usage;
+    struct store_usage usage = store_usage_get(w->reader, store);
 
     if (key_id)
         json_object_set_new(item, "key_id", json_string(key_id));
-    if (store_usage_get(w->reader, store, &usage)) {
-        json_object_set_new(item, "files", json_integer(usage.files));
-        json_object_set_new(item, "bytes", json_integer(usage.bytes));
-        json_object_set_new(item, "deleted_files", json_integer(usage.deleted_files));
-        json_object_set_new(item, "deleted_bytes", json_integer(usage.deleted_bytes));
-    }
+    json_object_set_new(item, "files", json_integer(usage.files));
+    json_object_set_new(item, "bytes", json_integer(usage.bytes));
+    json_object_set_new(item, "deleted_files", json_integer(usage.deleted_files));
+    json_object_set_new(item, "deleted_bytes", json_integer(usage.deleted_bytes));
     return item;
 }
 

@@ -563,9 +563,6 @@ void import_handle(struct http_request *req, const char *whole)
             import_fail(req, e, &why, NULL);
         return;
     }
-    if ((i->name || i->version || i->metadata_only) && !import_labels_are_kept(worker_of(req)->reader))
-        http_set_header(req, "Warning",
-                        "299 - \"labels are only stored once the upgrade to 0.5.0 is finalized\"");
     i->repo_id = repo->id;
     if (slot_take(req))
         import_begin(req, repo, i);

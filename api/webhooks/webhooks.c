@@ -66,7 +66,6 @@ static struct post *trial_new(struct http_request *req,
 static json_t *webhook_json(struct http_request *req, const struct webhook *hook)
 {
     const char *url = hook->url, *problem = *hook->problem ? hook->problem : NULL;
-    /* Clients send this object back, perhaps to an older node, which refuses the key. */
     const char *format = strcmp(hook->format, WEBHOOK_STANDARD) != 0 ? hook->format : NULL;
 
     if (!may(req->principal, PERM_ADMIN)) {

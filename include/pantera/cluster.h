@@ -106,6 +106,8 @@ bool cluster_current(const struct cluster *c);
 bool cluster_is_leader(const struct cluster *c);
 /* An operator removes this node. For some seconds it still answers, so that load balancers can turn away. */
 bool cluster_is_leaving(const struct cluster *c);
+/* The replica is new or has an earlier release's data, and cannot serve until that is upgraded. */
+bool cluster_is_migrating(const struct cluster *c);
 /* Load balancers should send requests only to a node with STORAGE_USABLE. */
 enum storage_access {
     STORAGE_UNKNOWN, /* The node has just started, and its probes have no verdict yet. */

@@ -32,6 +32,8 @@ void meta_close(struct meta *m);
 uint64_t meta_applied(const struct meta *m); /* index of the last applied log entry */
 int meta_schema(const struct meta *m);       /* highest migration that the replica has */
 int meta_schema_known(void);                 /* highest that this binary knows */
+/* True until the replica has SCHEMA_FLOOR, and all rewrites up to that schema are finished. */
+bool meta_is_below_floor(const struct meta *m);
 const char *meta_path(const struct meta *m);
 
 /* On the leader a batch is one transaction and one changeset. */

@@ -1,16 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Maps schema numbers to releases of Pantera, and tracks the newest feature that a write uses. During a
- * rolling upgrade, the leader can then refuse the write and name the release that it requires. */
+/* Maps schema numbers to releases of Pantera. */
 #include "pantera/base/release.h"
 
-#include <stdarg.h>
-#include <stdio.h>
+#include <stddef.h>
 
 static const struct {
     const char *name;
     int schema;
 } releases[] = {
-#define RELEASE(mark, name, schema) { name, schema },
+#define RELEASE(name, schema) { name, schema },
 #include "pantera/base/releases.def"
 #undef RELEASE
 };

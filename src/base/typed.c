@@ -105,10 +105,10 @@ static bool quantity_add(const struct quantity *q, int64_t factor, int64_t *sum)
 /* --- durations --- */
 
 struct duration {
-    bool iso;     /* ISO 8601 */
-    bool in_time; /* after hours, or after ISO's T: M means minutes */
-    bool doubt;   /* there was an M that can mean months too */
-    bool novel;   /* releases up to 0.2.0 cannot read the text */
+    bool iso;      /* ISO 8601 */
+    bool in_time;  /* after hours, or after ISO's T: M means minutes */
+    bool doubt;    /* there was an M that can mean months too */
+    bool is_wordy; /* the text is not in the short form */
     int64_t ms;
 };
 
@@ -133,8 +133,8 @@ static const char *duration_add(struct duration *d, const char *at)
     if (factor == SECOND) /* "5M30S" */
         d->doubt = false;
     d->in_time = d->in_time || factor == HOUR;
-    d->novel =
-        d->novel || factor >= MONTH || (q.unit_length > 1 && strncmp(q.unit, "ms", q.unit_length) != 0);
+    d->is_wordy =
+        d->is_wordy || factor >= MONTH || (q.unit_length > 1 && strncmp(q.unit, "ms", q.unit_length) != 0);
     return quantity_add(&q, factor, &d->ms) ? q.unit + q.unit_length : NULL;
 }
 
@@ -145,7 +145,7 @@ static enum typed duration_read(const char *text, struct duration *ret)
     *ret = (struct duration){ .iso = toupper((unsigned char)*at) == 'P' };
     if (!text || !strpbrk(at, "0123456789"))
         return TYPED_BAD;
-    ret->novel = strpbrk(text, SPACES ".,pt") || (ret->iso && strpbrk(text, "mM") && !strchr(text, 'T'));
+    ret->is_wordy = strpbrk(text, SPACES ".,pt") || (ret->iso && strpbrk(text, "mM") && !strchr(text, 'T'));
     for (at += ret->iso; at && *at;)
         if ((at = duration_add(ret, at)))
             at += strspn(at, ret->iso ? SPACES : SPACES ",");
@@ -199,7 +199,7 @@ const char *typed_duration_stored(const char *text, char room[TYPED_DURATION_ROO
 {
     struct duration d;
 
-    return duration_read(text, &d) == TYPED_GOOD && d.novel ? typed_duration_text(d.ms, room) : text;
+    return duration_read(text, &d) == TYPED_GOOD && d.is_wordy ? typed_duration_text(d.ms, room) : text;
 }
 
 /* --- sizes --- */

@@ -39,7 +39,7 @@ static void allowed_tell(struct cli *cli, json_t *exception)
 
 static void override_advise(const json_t *error)
 {
-    enum cause cause = cause_received(json_string_at(error, "cause"), json_get_text(error, "message"));
+    enum cause cause = cause_by_name(json_string_at(error, "cause"));
 
     if (cause == CAUSE_BLOCKED || cause == CAUSE_MALWARE)
         cli_say("Nothing was changed. To let everyone who can read the repository install %s, add "

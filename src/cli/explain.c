@@ -17,7 +17,7 @@ static int fix_apply(struct cli *cli, const json_t *fix)
 
     if (code == CLI_OK)
         return code;
-    enum cause cause = cause_received(json_string_at(answer, "cause"), json_get_text(answer, "message"));
+    enum cause cause = cause_by_name(json_string_at(answer, "cause"));
     if (cause == CAUSE_BLOCKED || cause == CAUSE_MALWARE)
         cli_say("--fix never overrides a block. To do that, use `pantera allow` with --override-blocks.");
     return code;

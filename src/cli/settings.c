@@ -94,8 +94,7 @@ int cli_cooldown_release(struct cli *cli, int argc, char **argv)
                              .text = json_text(a, json_incref(body)) };
     json_t *answer = json_in(a, cli_send(cli, &r));
 
-    if (r.status != 409 ||
-        cause_received(json_string_at(answer, "cause"), json_get_text(answer, "message")) != CAUSE_MALWARE)
+    if (r.status != 409 || cause_by_name(json_string_at(answer, "cause")) != CAUSE_MALWARE)
         return cli_report(cli, &r, answer);
     cli_say("warning: this version is blocked as malware");
     if (!cli_confirm(cli, "Everyone who can read the repository will be able to install it.", argv[2]))

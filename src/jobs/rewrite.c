@@ -8,7 +8,7 @@
 
 static enum err rewrite_step(struct job *j, struct why *why)
 {
-    enum err e = job_propose(j, "rewrite.step", json_object(), NULL, why);
+    enum err e = job_propose(j, REWRITE_OP, json_object(), NULL, why);
 
     if (e != OK && e != ERR_NOT_LEADER && e != ERR_OUTCOME_UNKNOWN)
         return e;

@@ -181,7 +181,7 @@ const struct repo *registry_upload_target(struct registry *r, const struct repo 
     const char *name = repo_entry_of(repo)->rules.upload_to;
     const struct repo *member = name ? registry_repo(r, name) : NULL;
 
-    /* A leader of an older release stores the key without checking it. */
+    /* Early releases stored the key without checking it. */
     return member && repository_kind(member) == REPO_LOCAL && types_fit(repo->type, member->type) ? member
                                                                                                   : repo;
 }

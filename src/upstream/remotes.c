@@ -131,7 +131,7 @@ static enum err remote_check(const json_t *remote, struct why *why)
     return OK;
 }
 
-/* Since 0.4.0, the `field` for a wrong URL of a further remote is that remote itself. */
+/* The `field` for a wrong URL of a further remote is that remote itself. */
 static enum err remote_refuse(size_t index, const struct why *mistake, struct why *why)
 {
     if (index == 0)

@@ -25,8 +25,6 @@
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/internal.h"
 
-enum { JOB_SCHEMA = 16 }; /* the first schema of which there are backups */
-
 static void sql_is_its_files(sqlite3_context *context, int count, sqlite3_value **values)
 {
     sqlite3_result_int(context, type_is_its_files((const char *)sqlite3_value_text(values[0])));
@@ -82,8 +80,6 @@ struct meta_reader *meta_frozen_open(const char *path)
 
 static struct sql *objects_query(struct meta_reader *r, bool only_indexes)
 {
-    if (!reader_has(r, DELETION_SCHEMA))
-        return sql_read(r, only_indexes ? OBJECTS "WHERE " OF_INDEX " ORDER BY key" : OBJECTS "ORDER BY key");
     if (!only_indexes)
         return sql_read(r, OBJECTS "WHERE NOT " IS_LEFT_BEHIND " ORDER BY key");
     return sql_query(r,
@@ -142,9 +138,8 @@ const char *object_deleted_user(struct meta_reader *r, struct arena *a, const ch
 {
     const char *user = NULL;
 
-    if (reader_has(r, DELETION_SCHEMA))
-        user = path_of_key(sql_read(r, PATH_IN_DELETED_REPOSITORY), a, key);
-    if (user || !reader_has(r, "deleted_artifact"))
+    user = path_of_key(sql_read(r, PATH_IN_DELETED_REPOSITORY), a, key);
+    if (user)
         return user;
     return path_of_key(sql_read(r, PATH_OF_KEY("deleted_artifact", " (deleted)")), a, key);
 }
@@ -164,9 +159,9 @@ json_t *object_users(struct meta_reader *r, const char *key)
     json_t *paths = json_array();
 
     paths_append(sql_read(r, PATH_OF_KEY("artifact", "")), key, paths);
-    if (json_array_size(paths) == 0 && reader_has(r, DELETION_SCHEMA))
+    if (json_array_size(paths) == 0)
         paths_append(sql_read(r, PATH_IN_DELETED_REPOSITORY), key, paths);
-    if (json_array_size(paths) == 0 && reader_has(r, "deleted_artifact"))
+    if (json_array_size(paths) == 0)
         paths_append(sql_read(r, PATH_OF_KEY("deleted_artifact", " (deleted)")), key, paths);
     return paths;
 }
@@ -183,12 +178,11 @@ bool storage_is_named(struct meta_reader *r, const char *name)
 
 bool storage_serves_undo(struct meta_reader *r, const char *name)
 {
-    return reader_has(r, DELETION_SCHEMA) &&
-           sql_exists(
-               r,
-               "SELECT 1 FROM deleted_repository WHERE storage = ?1 UNION ALL " STORES_OF_DELETED_REPOSITORIES
-               " WHERE store = ?1",
-               name);
+    return sql_exists(
+        r,
+        "SELECT 1 FROM deleted_repository WHERE storage = ?1 UNION ALL " STORES_OF_DELETED_REPOSITORIES
+        " WHERE store = ?1",
+        name);
 }
 
 bool object_is_only_cached(struct meta_reader *r, const char *key)
@@ -199,9 +193,9 @@ bool object_is_only_cached(struct meta_reader *r, const char *key)
     sql_bind(q, "s", key);
     bool cached = sql_row(q) && sql_int(q, 0);
     sql_end(q);
-    if (!cached || !reader_has(r, "deleted_artifact"))
+    if (!cached)
         return cached;
-    if (reader_has(r, DELETION_SCHEMA) && path_of_key(sql_read(r, PATH_IN_DELETED_REPOSITORY), NULL, key))
+    if (path_of_key(sql_read(r, PATH_IN_DELETED_REPOSITORY), NULL, key))
         return false;
     return !path_of_key(sql_read(r, PATH_OF_KEY("deleted_artifact", "")), NULL, key);
 }
@@ -221,8 +215,6 @@ bool object_is_only_cached(struct meta_reader *r, const char *key)
 
 bool object_is_spare(struct meta_reader *r, const char *key)
 {
-    if (!reader_has(r, DELETION_SCHEMA))
-        return false;
     if (sql_exists(r, "SELECT 1 FROM blob WHERE key = ? AND " IS_LEFT_BEHIND, key))
         return true;
     return sql_number(r,
@@ -263,13 +255,11 @@ void meta_begin_history(const char *dir)
 }
 
 /* Readers of events continue after their last id, so ids must not be given out again. A copy that has applied
- * no entry has been here before. Nodes before 0.4.0 would take the gap for damage. */
-static void skip_event_ids(struct txn *t, const struct restore_order *order)
+ * no entry has been here before. */
+static void skip_event_ids(struct txn *t)
 {
     bool is_repeated = sql_exists(t, "SELECT 1 FROM local_state WHERE name = 'applied' AND value = 0");
 
-    if (order->cluster_schema < V0_4)
-        return;
     if (is_repeated)
         check(sql_do(t, "DELETE FROM audit WHERE seq = (SELECT max(seq) FROM audit) AND action = ?", "s",
                      AUDIT_RESTORE) == OK);
@@ -328,8 +318,6 @@ static void setting_write(struct txn *t, const char *name, const json_t *value)
  * on. The last marker is the first cluster's, so it is a rival's now. */
 static void forget_disputes(struct txn *t)
 {
-    if (!txn_has(t, "storage_claim"))
-        return;
     check(!sql_do(t, "DELETE FROM storage_claim WHERE subject = ?", "i", (int64_t)CLAIM_BACKUPS));
     check(!sql_do(t, "UPDATE storage_claim SET state = ?, rival = marker", "i", (int64_t)CLAIM_OWNED));
 }
@@ -354,8 +342,7 @@ enum err meta_unused(struct meta_reader *r, struct why *why)
         return fail(why, ERR_CONFLICT,
                     "this cluster is in use: a backup can only be restored into a new cluster with no "
                     "artifacts or repositories");
-    if (reader_has(r, DELETION_SCHEMA) &&
-        sql_exists(r, "SELECT 1 FROM deleted_repository k WHERE NOT " KEEPS_BY_DEFAULT("k")))
+    if (sql_exists(r, "SELECT 1 FROM deleted_repository k WHERE NOT " KEEPS_BY_DEFAULT("k")))
         return fail(why, ERR_CONFLICT,
                     "this cluster is in use: it keeps a deleted repository that has keep_deleted. Find it "
                     "with `pantera deletion list` and purge it, or restore into a new cluster");
@@ -364,7 +351,8 @@ enum err meta_unused(struct meta_reader *r, struct why *why)
 
 enum err meta_restore(const char *path, const struct restore_order *order, struct why *why)
 {
-    static const char *const of_nodes[] = { "node", "excluded_member", "fetch_claim", "job", NULL };
+    static const char *const of_nodes[] = { "node", "excluded_member", "remote_member", "fetch_claim", "job",
+                                            NULL };
     static const char *const not_copied[] = { "upload", "garbage", "upload_session", "upload_chunk", NULL };
     static const char *const sealed[] = { "signing_key", "user_mfa", "user_mfa_code", "repo_key", NULL };
     struct connection c = { .db = NULL };
@@ -376,11 +364,7 @@ enum err meta_restore(const char *path, const struct restore_order *order, struc
         connection_die(c.db, "opening a copy of the replica");
     arena_init(&t.arena);
     schema = connection_schema(c.db);
-    if (schema > meta_schema_known() || schema < JOB_SCHEMA)
-        e = fail(why, ERR_NOT_IMPLEMENTED,
-                 "the backup has schema %d, but this version can only restore schemas %d to %d", schema,
-                 JOB_SCHEMA, meta_schema_known());
-    else if (schema > order->cluster_schema)
+    if (schema > order->cluster_schema)
         e = fail(
             why, ERR_CONFLICT,
             "the backup has schema %d, but this cluster has schema %d; finish upgrading the cluster first",
@@ -388,11 +372,9 @@ enum err meta_restore(const char *path, const struct restore_order *order, struc
     if (!e) {
         stand_ins_renew(&c, schema);
         connection_exec(c.db, "BEGIN IMMEDIATE");
-        skip_event_ids(&t, order);
+        skip_event_ids(&t);
         begin_history(&t);
         forget_all(&t, of_nodes, &c);
-        if (schema >= V0_7)
-            connection_exec(c.db, "DELETE FROM remote_member");
         note_job(&t, order->job);
         setting_write(&t, PREDECESSORS_SETTING, order->predecessors);
         setting_write(&t, TAKEOVER_SETTING, order->takeover);

@@ -28,43 +28,41 @@
 
 static const struct object_kind {
     const char *name;
-    int since;
     /* Gives everything that a request can change as JSON, and the time of creation, for the name ?1. */
     const char *state;
     const char *assume; /* makes an empty object with the name ?1 and the type ?2, or is NULL */
 } object_kinds[] = {
-    { "repository", V0_1, "SELECT config, created_ms FROM repository WHERE name = ?1",
+    { "repository", "SELECT config, created_ms FROM repository WHERE name = ?1",
       "INSERT INTO repository (id, name, type, config, created_ms, updated_ms) "
       "SELECT min(ifnull(min(id), 0), 0) - 1, ?1, ?2, '{}', 0, 0 FROM repository" },
-    { "storage", V0_1,
+    { "storage",
       "SELECT config, created_ms FROM storage_alias WHERE repo = '' AND name = ?1 AND deleted_ms IS NULL",
       "INSERT INTO storage_alias (repo, name, config, created_ms, updated_ms) "
       "VALUES ('', ?1, json_object('type', ?2), 0, 0) ON CONFLICT DO UPDATE SET deleted_ms = NULL" },
-    { "repository-storage", V0_1,
+    { "repository-storage",
       "SELECT s.config, s.created_ms FROM storage_alias s JOIN repository r ON r.id = s.repo "
       "WHERE r.name || '/' || s.name = ?1 AND s.deleted_ms IS NULL",
       NULL },
-    { "role", V0_1, "SELECT json_array(enabled, json(permissions)), created_ms FROM role WHERE name = ?1",
+    { "role", "SELECT json_array(enabled, json(permissions)), created_ms FROM role WHERE name = ?1",
       "INSERT INTO role (name, permissions, created_ms, updated_ms) SELECT ?1, '{}', 0, 0 WHERE ?2 = ''" },
-    { "user", V0_3, ACCOUNT_STATE, NULL },
-    { "service-account", V0_3, ACCOUNT_STATE " AND provider = 'service'",
+    { "user", ACCOUNT_STATE, NULL },
+    { "service-account", ACCOUNT_STATE " AND provider = 'service'",
       "INSERT INTO user (name, provider, created_ms, updated_ms) SELECT ?1, 'service', 0, 0 WHERE ?2 = ''" },
-    { "provider", V0_1,
+    { "provider",
       "SELECT json_array(priority, enabled, json(config)), created_ms FROM auth_provider WHERE id = ?1",
       NULL },
-    { "trust-rule", V0_3,
-      "SELECT json_array(account, json(config)), created_ms FROM trust_rule WHERE name = ?1", NULL },
-    { "webhook", V0_3,
+    { "trust-rule", "SELECT json_array(account, json(config)), created_ms FROM trust_rule WHERE name = ?1",
+      NULL },
+    { "webhook",
       "SELECT json_array(url, events, repositories, enabled, secret, " WEBHOOK_FORMAT_SQL "), created_ms "
       "FROM webhook WHERE name = ?1",
       NULL },
-    { "block", V0_2, "SELECT json_array(reason, exempt, until_ms), created_ms FROM block WHERE id = ?1",
-      NULL },
-    { "exemption", V0_1, "SELECT '[]', created_ms FROM cooldown_exemption WHERE id = ?1", NULL },
-    { "preset", V0_1,
+    { "block", "SELECT json_array(reason, exempt, until_ms), created_ms FROM block WHERE id = ?1", NULL },
+    { "exemption", "SELECT '[]', created_ms FROM cooldown_exemption WHERE id = ?1", NULL },
+    { "preset",
       "SELECT p.value, 0 FROM setting s, json_each(s.value) p WHERE s.name = 'presets' AND p.key = ?1",
       NULL },
-    { "setting", V0_1,
+    { "setting",
       "SELECT ifnull((SELECT nullif(value, '[]') FROM setting "
       "WHERE name = iif(?1 IN ('jwt', 'auth-settings'), 'auth_settings', ?1)), '{}'), 0",
       NULL },
@@ -120,7 +118,7 @@ static struct config_object object_read(struct txn *t, struct arena *a, const ch
         object.tag = tag_make(t, a, state_complete(t, a, &object, sql_str(q, 0, NULL)), object.created_ms);
     }
     sql_end(q);
-    if (!object.tag || !txn_has(t, "object_mark"))
+    if (!object.tag)
         return object;
     q = sql_query(t, "SELECT source, made FROM object_mark WHERE kind = ? AND name = ? AND created_ms = ?",
                   kind, name, object.created_ms);
@@ -138,7 +136,7 @@ struct config_object config_object_get(struct meta_reader *r, struct arena *a, c
     struct config_object object = { .kind = kind, .name = name };
 
     sql_snapshot_begin(r);
-    if (kind_find(kind)->name && kind_find(kind)->since <= meta_reader_schema(r))
+    if (kind_find(kind)->name)
         object = object_read(&(struct txn){ .connection = &r->connection }, a, kind, name);
     sql_snapshot_end(r);
     return object;
@@ -146,8 +144,6 @@ struct config_object config_object_get(struct meta_reader *r, struct arena *a, c
 
 const char *config_object_source(struct meta_reader *r, struct arena *a, const char *kind, const char *name)
 {
-    if (!reader_has(r, "object_mark"))
-        return NULL;
     bool has_mark = sql_exists(r, "SELECT 1 FROM object_mark WHERE kind = ? AND name = ?", kind, name);
 
     return has_mark ? config_object_get(r, a, kind, name).source : NULL;
@@ -191,8 +187,6 @@ static void mark_write(struct txn *t, const struct config_object *object, const 
 
 void marks_rename(struct txn *t, const char *name, const char *new_name)
 {
-    if (!txn_has(t, "object_mark"))
-        return;
     /* "0" is the character after the slash. */
     check(sql_run(t,
                   "UPDATE OR REPLACE object_mark SET name = ?2 || substr(name, length(?1) + 1) "
@@ -259,9 +253,8 @@ enum err config_object_change(struct txn *t, meta_op *run, const json_t *args, j
     const json_t *request = json_object_get(args, "_object");
     const char *kind = json_get_text(request, "kind"), *name = arg_text(request, "name");
     bool is_dry_run = json_flag_at(request, "dry_run");
-    int schema = t->meta ? t->meta->schema : connection_schema(t->connection->db); /* a draft has no batch */
 
-    if (!kind_find(kind)->name || kind_find(kind)->since > schema)
+    if (!kind_find(kind)->name)
         return run(t, args, ret_result, why);
     struct config_object before = object_read(t, &t->arena, kind, name);
     if (is_dry_run)

@@ -124,7 +124,7 @@ enum err meta_draft_begin(struct meta_draft *draft, struct why *why)
     if (meta_reader_schema(draft->reader) == draft->schema)
         return OK;
     meta_draft_end(draft, false);
-    return schema_too_old(why);
+    return fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
 }
 
 void meta_draft_end(struct meta_draft *draft, bool keeps_changes)

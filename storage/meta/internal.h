@@ -14,15 +14,14 @@
 #include "pantera/meta.h"
 #include "storage/meta/sql.h"
 
-enum { STATEMENT_BUCKETS = 256, SCHEMA_NAMES = 127 };
+enum { STATEMENT_BUCKETS = 256 };
 
 /* One connection and its prepared statements. */
 struct connection {
     sqlite3 *db;
     struct sql *statements[STATEMENT_BUCKETS];
-    const char *has[SCHEMA_NAMES]; /* names that were found in the schema, by their address */
-    struct table *tables;          /* table.c */
-    int schema;                    /* for which stand_in.c has prepared the connection */
+    struct table *tables; /* table.c */
+    int schema;           /* for which stand_in.c has prepared the connection */
     bool has_stand_ins;
     bool follows_schema; /* a reader whose schema can still change */
     sqlite3_stmt *pin;   /* sql.c: keeps that schema in place while queries are open */
@@ -68,6 +67,7 @@ struct meta {
     uint64_t next_batch_id;
     struct meta_history history;
     int schema;
+    bool is_below_floor;
     bool is_new; /* this process has created the database, so its migrations are only debug messages */
     struct recorder *recorder;   /* of the open batch; NULL: there is none */
     const struct buf *changeset; /* the recorder's, once somebody has asked for it */
@@ -98,7 +98,8 @@ bool connection_is_damaged(sqlite3 *db); /* by its last error */
 void connection_expect_fit(bool on);
 void connection_exec(sqlite3 *db, const char *sql); /* or dies */
 void connection_close(struct connection *c);
-int connection_schema(sqlite3 *db); /* the last migration that was applied */
+int connection_schema(sqlite3 *db);                   /* the last migration that was applied */
+bool connection_is_below_floor(struct connection *c); /* as meta_is_below_floor */
 /* Returns NULL if this version does not know the migration. */
 const struct migration *migration_find(int number);
 /* The caller has a transaction open. */
@@ -153,9 +154,7 @@ void recorder_stop(struct recorder *r);
 
 void tables_forget(struct connection *c); /* table.c: before a new schema, or at the end */
 
-/* search_build.c maintains the full-text index. The index exists from SEARCH_SCHEMA on, and gets new
- * documents in groups from SEARCH_GROUPS_SCHEMA on. */
-enum { SEARCH_SCHEMA = 3, SEARCH_GROUPS_SCHEMA = 31 };
+/* search_build.c maintains the full-text index. */
 /* This function removes deleted documents from the index, and adds the waiting ones if they fill a group.
  * Call it at the end of each transaction that changes artifacts. */
 void search_add_group(struct connection *c);

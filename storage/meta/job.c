@@ -89,8 +89,6 @@ int64_t job_latest(struct meta_reader *r, const char *kind)
 void job_outcome(struct meta_reader *r, const char *series, struct job_outcome *ret)
 {
     *ret = (struct job_outcome){ .ended_ms = 0 };
-    if (!reader_has(r, "job"))
-        return;
     struct sql *q =
         sql_read(r, "SELECT state = 'done', updated_ms, id, json_array_length(progress, '$.warnings') "
                     "FROM job WHERE state IN ('done', 'failed') AND " SERIES " = ? ORDER BY id DESC");

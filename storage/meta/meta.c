@@ -45,6 +45,16 @@ int connection_schema(sqlite3 *db)
     return (int)read_state(db, "schema");
 }
 
+/* No migration after the floor runs before that, so the rewrites of a later schema are this release's own. */
+bool connection_is_below_floor(struct connection *c)
+{
+    int schema = connection_schema(c->db);
+
+    if (schema != SCHEMA_FLOOR)
+        return schema < SCHEMA_FLOOR;
+    return sql_exists(&(struct txn){ .connection = c }, "SELECT 1 FROM rewrite");
+}
+
 /* For the statements that begin and end transactions; they stay prepared. */
 static void execute(struct meta *m, const char *text)
 {
@@ -167,6 +177,7 @@ struct meta *meta_open(const char *dir)
                   m->path, m->schema, meta_schema_known());
     read_history(&m->connection, &m->history);
     stand_ins_renew(&m->connection, m->schema);
+    m->is_below_floor = connection_is_below_floor(&m->connection);
     connection_expect_fit(false);
     sqlite3_busy_timeout(db, INT_MAX); /* a long wait is a hanging write, which the cluster handles */
     return m;
@@ -193,6 +204,10 @@ uint64_t meta_applied(const struct meta *m)
 int meta_schema(const struct meta *m)
 {
     return m->schema;
+}
+bool meta_is_below_floor(const struct meta *m)
+{
+    return m->is_below_floor;
 }
 const char *meta_path(const struct meta *m)
 {
@@ -275,8 +290,7 @@ enum err meta_batch_run(struct meta *m, const char *op, json_t *args, int64_t no
     }
     arena_init(&t.arena);
     struct audit_trace trace = { .op = op };
-    if (m->schema >= AUDIT_SCHEMA)
-        audit_begin(&t, op, args, &trace);
+    audit_begin(&t, op, args, &trace);
     int64_t changes = sqlite3_total_changes64(m->connection.db);
     size_t stand_in_rows = recorder_totals(m->recorder).stand_in_rows;
     op_begin(m);
@@ -325,7 +339,7 @@ static void batch_end(struct meta *m)
 
 static void commit_at(struct meta *m, uint64_t index, bool migration)
 {
-    if (m->schema >= SEARCH_GROUPS_SCHEMA)
+    if (m->schema >= SCHEMA_FLOOR) /* until then, new documents wait */
         search_add_group(&m->connection);
     write_state(&m->connection, "applied", (int64_t)index);
     write_history(m, index, migration);
@@ -335,6 +349,8 @@ static void commit_at(struct meta *m, uint64_t index, bool migration)
     recent_fetches_commit();
     wal_committed();
     m->applied = m->stored_applied = index;
+    if (m->is_below_floor)
+        m->is_below_floor = connection_is_below_floor(&m->connection);
 }
 
 void meta_batch_commit(struct meta *m, uint64_t index)
@@ -425,9 +441,9 @@ void connection_migrate(struct connection *c, const struct migration *migration)
     tables_forget(c);
     stand_ins_drop(c);
     connection_exec(c->db, migration->sql);
-    if (migration->number > V0_4)
-        rewrites_drop_empty(c);
+    rewrites_drop_empty(c);
     write_state(c, "schema", migration->number);
+    c->schema = migration->number;
 }
 
 void meta_apply_migration(struct meta *m, uint64_t index, int number)
@@ -467,11 +483,11 @@ void meta_note_applied(struct meta *m, uint64_t index)
 bool meta_idle(struct meta *m)
 {
     check(!m->recorder);
-    if (m->schema < SEARCH_SCHEMA) /* the first migrations are still running */
+    if (m->is_below_floor)
         return false;
     bool quiet = m->idle_applied == m->applied;
     m->idle_applied = m->applied;
-    bool added = quiet && m->schema >= SEARCH_GROUPS_SCHEMA && search_add_rest(&m->connection);
+    bool added = quiet && search_add_rest(&m->connection);
     return search_build_step(&m->connection) || added || !quiet;
 }
 

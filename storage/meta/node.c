@@ -34,7 +34,7 @@ static bool doubtful_keys_forget(struct txn *t, int64_t node, const char *incarn
     sql_bind(q, "is", node, version);
     bool has_run_this_version = sql_row(q);
     sql_end(q);
-    if (has_run_this_version && txn_has(t, "storage_claim"))
+    if (has_run_this_version)
         return false;
     return sql_repeat(t,
                       "DELETE FROM upload WHERE key = "
@@ -85,7 +85,7 @@ enum err op_member_admit(struct txn *t, const json_t *args, json_t **ret_result,
     if (json_is_true(json_object_get(args, "is_remote")))
         check(sql_do(t, "INSERT INTO remote_member (id, since_ms) VALUES (?, ?) ON CONFLICT DO NOTHING", "ii",
                      id, txn_now(t)) == OK);
-    else if (txn_has(t, "remote_member"))
+    else
         check(sql_do(t, "DELETE FROM remote_member WHERE id = ?", "i", id) == OK);
     return sql_do(t, "DELETE FROM excluded_member WHERE id = ?", "i", id);
 }

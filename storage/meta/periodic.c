@@ -14,8 +14,6 @@
 bool periodic_state_get(struct meta_reader *r, const char *name, struct periodic_state *ret)
 {
     *ret = (struct periodic_state){ .failures = 0 };
-    if (!reader_has(r, "periodic_work"))
-        return false;
     struct sql *q = sql_query(r, "SELECT " COLUMNS " FROM periodic_work WHERE name = ?", name);
     bool found = sql_row(q);
     if (found) {

@@ -9,6 +9,7 @@
 #include "pantera/base/ids.h"
 #include "pantera/meta/migrations.h"
 #include "storage/meta/internal.h"
+#include "storage/meta/ops.h"
 
 enum { RANDOM_BITS = 22, ENTRIES_PER_COMMIT = 5000 };
 
@@ -100,7 +101,8 @@ enum err replay_entry(struct replay *r, const struct log_entry *entry, struct wh
     if (!fits)
         return fail(why, ERR_DIGEST_MISMATCH, "log entry %llu cannot be applied to the base backup",
                     (unsigned long long)entry->index);
-    search_add_group(c);
+    if (connection_schema(c->db) >= SCHEMA_FLOOR)
+        search_add_group(c);
     return OK;
 }
 
@@ -109,4 +111,50 @@ void replay_close(struct replay *r)
     connection_exec(r->connection.db, "COMMIT; PRAGMA wal_checkpoint(TRUNCATE)");
     connection_close(&r->connection);
     free(r);
+}
+
+/* --- migrating a copy --- */
+
+static void migrations_apply(struct connection *c, int schema)
+{
+    for (int number = connection_schema(c->db) + 1; number <= schema; number++)
+        connection_migrate(c, migration_find(number));
+}
+
+/* Outside of a batch, a step has no budget, and finishes a whole rewrite. */
+static enum err rewrites_finish(struct connection *c, struct why *why)
+{
+    struct txn t = { .connection = c };
+    enum err e = OK;
+
+    while (e == OK && connection_is_below_floor(c)) {
+        json_t *result = NULL;
+        arena_init(&t.arena);
+        e = op_rewrite_step(&t, NULL, &result, why);
+        arena_release(&t.arena);
+        json_decref(result);
+    }
+    return e;
+}
+
+enum err meta_copy_migrate(const char *path, int schema, struct why *why)
+{
+    struct replay *r = replay_open(path);
+    struct connection *c = &r->connection;
+    int own = connection_schema(c->db);
+    enum err e;
+
+    if (own > meta_schema_known()) {
+        e = fail(why, ERR_NOT_IMPLEMENTED,
+                 "the backup has schema %d, but this version only supports schemas up to %d; use a newer "
+                 "version of Pantera",
+                 own, meta_schema_known());
+    } else {
+        migrations_apply(c, SCHEMA_FLOOR);
+        e = rewrites_finish(c, why);
+    }
+    if (e == OK)
+        migrations_apply(c, schema);
+    replay_close(r);
+    return e;
 }

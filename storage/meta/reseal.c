@@ -63,34 +63,32 @@ static const char *aad_of_storage_key(struct arena *a, int64_t number, const cha
 static const struct place {
     const char *read, *write;
     const char *(*aad)(struct arena *a, int64_t number, const char *name);
-    bool json;         /* a configuration with secrets in it, not a sealed text */
-    const char *table; /* if it can be missing during an upgrade */
+    bool json; /* a configuration with secrets in it, not a sealed text */
 } places[] = {
     { "SELECT 0, kid, private FROM signing_key WHERE kid > ?2 ORDER BY kid",
-      "UPDATE signing_key SET private = ?3 WHERE ?1 = 0 AND kid = ?2", aad_of_signing_key, false, NULL },
+      "UPDATE signing_key SET private = ?3 WHERE ?1 = 0 AND kid = ?2", aad_of_signing_key, false },
     { "SELECT 0, user, secret FROM user_mfa WHERE user > ?2 ORDER BY user",
-      "UPDATE user_mfa SET secret = ?3 WHERE ?1 = 0 AND user = ?2", aad_of_mfa, false, NULL },
+      "UPDATE user_mfa SET secret = ?3 WHERE ?1 = 0 AND user = ?2", aad_of_mfa, false },
     { "SELECT 0, id, secret FROM token WHERE secret <> '' AND id > ?2 ORDER BY id",
-      "UPDATE token SET secret = ?3 WHERE ?1 = 0 AND id = ?2 AND secret <> ''", aad_of_token, false, NULL },
+      "UPDATE token SET secret = ?3 WHERE ?1 = 0 AND id = ?2 AND secret <> ''", aad_of_token, false },
     { "SELECT repo_id, id, private FROM repo_key WHERE (repo_id, id) > (?1, ?2) ORDER BY 1, 2",
-      "UPDATE repo_key SET private = ?3 WHERE repo_id = ?1 AND id = ?2", repo_key_aad, false, NULL },
+      "UPDATE repo_key SET private = ?3 WHERE repo_id = ?1 AND id = ?2", repo_key_aad, false },
     { "SELECT CAST(repo AS INTEGER), name, config FROM storage_alias "
       "WHERE (CAST(repo AS INTEGER), name) > (?1, ?2) ORDER BY 1, 2",
       "UPDATE storage_alias SET config = ?3 WHERE CAST(repo AS INTEGER) = ?1 AND name = ?2", aad_of_alias,
-      true, NULL },
+      true },
     { "SELECT id, '', config FROM repository WHERE " BEHIND_ID,
-      "UPDATE repository SET config = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_repository, true, NULL },
+      "UPDATE repository SET config = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_repository, true },
     { "SELECT id, '', config FROM auth_provider WHERE " BEHIND_ID,
-      "UPDATE auth_provider SET config = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_provider, true, NULL },
+      "UPDATE auth_provider SET config = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_provider, true },
     { "SELECT id, '', args FROM job WHERE " BEHIND_ID, "UPDATE job SET args = ?3 WHERE id = ?1 AND ?2 = ''",
-      aad_of_job, true, NULL },
+      aad_of_job, true },
     { "SELECT id, '', secret FROM webhook WHERE " BEHIND_ID,
-      "UPDATE webhook SET secret = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_webhook, false, "webhook" },
+      "UPDATE webhook SET secret = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_webhook, false },
     { "SELECT id, '', old_secret FROM webhook WHERE old_secret <> '' AND " BEHIND_ID,
-      "UPDATE webhook SET old_secret = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_webhook, false, "webhook" },
+      "UPDATE webhook SET old_secret = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_webhook, false },
     { "SELECT id, '', digest FROM storage_key WHERE " BEHIND_ID,
-      "UPDATE storage_key SET digest = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_storage_key, false,
-      "storage_key" },
+      "UPDATE storage_key SET digest = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_storage_key, false },
 };
 
 struct position {
@@ -105,8 +103,6 @@ static const char *secret_next(struct txn *t, struct position *at)
     for (; at->place < sizeof places / sizeof *places; *at = (struct position){ at->place + 1, 0, "" }) {
         const struct place *p = &places[at->place];
         const char *value = NULL;
-        if (p->table && !txn_has(t, p->table))
-            continue;
         struct sql *q = sql_txn(t, p->read);
         sql_bind(q, "is", at->number, at->name);
         if (sql_row(q)) {
@@ -133,8 +129,7 @@ static const char *resealed_json(struct txn *t, const char *aad, const char *val
 }
 
 /* A secret that no key opens stays as it is: after a restore without the old key, it has to be entered
- * again anyway. The argument `after` is {} at first, and then comes from the last result. A node of 0.4.0
- * does not repeat the operation, and does not send it. */
+ * again anyway. The argument `after` is {} at first, and then comes from the last result. */
 enum err op_secrets_reseal(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     struct arena *a = txn_arena(t);
@@ -149,7 +144,7 @@ enum err op_secrets_reseal(struct txn *t, const json_t *args, json_t **ret_resul
             p->json ? resealed_json(t, aad, old) : secret_reseal(a, txn_seal_key(t), aad, old);
         if (strcmp(value, old) != 0)
             check(!sql_do(t, p->write, "iss", at.number, at.name, value));
-        if (after && txn_spent(t)) {
+        if (txn_spent(t)) {
             *ret_result = json_pack("{s:b, s:{s:I, s:I, s:s}}", "more", true, "after", "place",
                                     (json_int_t)at.place, "number", (json_int_t)at.number, "name", at.name);
             return OK;

@@ -26,7 +26,8 @@ const char *scrub_table(bool urgent, size_t i)
 
 bool scrub_has_table(struct meta_reader *r, const char *table)
 {
-    return strcmp(table, SCHEMA_TABLE) == 0 || reader_has(r, table);
+    return strcmp(table, SCHEMA_TABLE) == 0 ||
+           sql_exists(r, "SELECT 1 FROM main.sqlite_master WHERE name = ?", table);
 }
 
 static uint64_t value_digest(sqlite3_value *value)

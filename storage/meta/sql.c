@@ -12,7 +12,7 @@
 struct sql {
     struct sql *next; /* in its bucket */
     const char *text;
-    sqlite3_stmt *stmt; /* NULL: the schema is older than this binary; no rows */
+    sqlite3_stmt *stmt; /* NULL: see compile */
     struct connection *connection;
     bool in_use;
 };
@@ -39,35 +39,15 @@ void connection_close(struct connection *c)
     c->db = NULL;
 }
 
-/* If a name is unknown and the schema has changed meanwhile, SQLite tries again, but only once. That is not
- * enough while the writer applies one migration after another. */
-static int compile(struct sql *q)
+/* Below the floor, a node serves nothing, but the cluster thread already looks for its settings and members.
+ * A table that does not exist yet then counts as empty. Anywhere else, such a statement is a bug. */
+static void compile(struct sql *q)
 {
-    int status;
+    sqlite3 *db = q->connection->db;
+    int status = sqlite3_prepare_v3(db, q->text, -1, SQLITE_PREPARE_PERSISTENT, &q->stmt, NULL);
 
-    do
-        status =
-            sqlite3_prepare_v3(q->connection->db, q->text, -1, SQLITE_PREPARE_PERSISTENT, &q->stmt, NULL);
-    while (status == SQLITE_SCHEMA);
-    return status;
-}
-
-static struct sql *prepare(struct connection *c, const char *text)
-{
-    struct sql *q = calloc(1, sizeof *q);
-    if (!q)
-        log_fatal("storage", "out of memory: statement");
-    q->text = text;
-    q->connection = c;
-    int status = compile(q);
-    /* Expected before the first migration and while a cluster is being upgraded. */
-    if (status == SQLITE_ERROR && connection_schema(c->db) < meta_schema_known())
-        log_debug("storage", "statement requires a newer schema: %s", text);
-    else if (status == SQLITE_ERROR)
-        log_error("storage", "statement does not match the schema: %s: %s", sqlite3_errmsg(c->db), text);
-    else if (status != SQLITE_OK)
-        connection_die(c->db, text);
-    return q;
+    if (status != SQLITE_OK && (status != SQLITE_ERROR || q->connection->schema >= SCHEMA_FLOOR))
+        connection_die(db, q->text);
 }
 
 /* Returns the schema, and holds a read transaction until the pin is reset. */
@@ -104,15 +84,15 @@ static struct sql *find(struct connection *c, const char *text)
     struct sql *q = *bucket;
     while (q && (q->text != text || q->in_use))
         q = q->next;
-    if (!q || !q->stmt) {
-        struct sql *fresh = q ? NULL : prepare(c, text);
-        if (fresh) {
-            fresh->next = *bucket;
-            *bucket = q = fresh;
-        } else { /* the schema may fit by now */
-            (void)compile(q);
-        }
+    if (!q) {
+        q = calloc(1, sizeof *q);
+        if (!q)
+            log_fatal("storage", "out of memory: statement");
+        *q = (struct sql){ .next = *bucket, .text = text, .connection = c };
+        *bucket = q;
     }
+    if (!q->stmt)
+        compile(q);
     q->in_use = true;
     return q;
 }
@@ -237,10 +217,7 @@ bool sql_row(struct sql *q)
 enum err sql_run_values(struct txn *t, const char *text, const struct sql_value *values)
 {
     struct sql *q = sql_txn(t, text);
-    if (!q->stmt) {
-        sql_end(q);
-        return ERR_NOT_IMPLEMENTED;
-    }
+    check(q->stmt != NULL); /* nothing writes below the floor */
     sql_bound(q, values);
     int status = sqlite3_step(q->stmt);
     enum err e = OK;
@@ -258,7 +235,7 @@ bool sql_run_repeatedly_values(struct txn *t, const char *text, const struct sql
     bool is_spent = false;
 
     sql_bound(q, values);
-    while (q->stmt && !is_spent) {
+    while (!is_spent) {
         check(!sql_row(q));
         sqlite3_reset(q->stmt);
         if (sql_changes(t) == 0)
@@ -366,42 +343,6 @@ const char *sql_like(struct arena *a, const char *q)
     }
     *at = '%';
     return out;
-}
-
-/* --- the schema --- */
-
-/* sqlite_master has no index, and an upload asks several times. Migrations never remove what code still asks
- * for, so the connection remembers each name that it has found. */
-static bool schema_has(struct connection *c, const char *name)
-{
-    /* Two names that shared a slot would each scan the schema in turn, so a name takes the next free one. */
-    size_t slot = (uintptr_t)name % SCHEMA_NAMES;
-    for (size_t tried = 1; tried < SCHEMA_NAMES && c->has[slot] && c->has[slot] != name; tried++)
-        slot = (slot + 1) % SCHEMA_NAMES;
-    const char **known = &c->has[slot];
-    if (*known != name) {
-        struct sql *q = find(c, "SELECT 1 FROM sqlite_master WHERE name = ?");
-        sql_bind(q, "s", name);
-        if (sql_row(q))
-            *known = name;
-        sql_end(q);
-    }
-    return *known == name;
-}
-
-bool reader_has(struct meta_reader *r, const char *name)
-{
-    return schema_has(r->txn ? r->txn->connection : &r->connection, name);
-}
-
-bool txn_has(struct txn *t, const char *name)
-{
-    return schema_has(t->connection, name);
-}
-
-enum err schema_too_old(struct why *why)
-{
-    return fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
 }
 
 /* --- calls with a string of kinds --- */

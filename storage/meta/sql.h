@@ -32,7 +32,7 @@ struct sql;
 /* The first column of the first row. Without a row, 0 or NULL. */
 #define sql_number(source, ...) sql_first_number(sql_query(source, __VA_ARGS__))
 #define sql_text(source, arena, ...) sql_first_text(sql_query(source, __VA_ARGS__), arena)
-/* Runs a statement without rows. OK or CONFLICT; NOT_IMPLEMENTED if the schema is too old for it. */
+/* Runs a statement without rows. OK or CONFLICT. */
 #define sql_run(t, text, ...) sql_run_values(t, text, SQL_VALUES(__VA_ARGS__))
 
 /* sql_query in two steps, for code that chooses a statement in one place and has its values in another. */
@@ -63,21 +63,15 @@ void sql_digests(struct sql *q, int column, struct digest_values *ret);
 /* The pattern that finds `text` with LIKE ? ESCAPE '\\'; "" finds everything. NULL: NULL. */
 const char *sql_like(struct arena *a, const char *text);
 
-/* During an upgrade the schema is older than the binary. These tell whether it has the table or index
- * `name`, which must be a literal. */
-bool reader_has(struct meta_reader *r, const char *name);
-bool txn_has(struct txn *t, const char *name);
-/* Lets an operation call functions that only use sql_read and reader_has. They see its uncommitted
- * changes. */
+/* Lets an operation call functions that only use sql_read. They see its uncommitted changes. */
 struct meta_reader *txn_reader(struct txn *t);
-int64_t txn_change_count(struct txn *t);  /* grows with every row that is written */
-enum err schema_too_old(struct why *why); /* UNAVAILABLE, because a retry helps */
+int64_t txn_change_count(struct txn *t); /* grows with every row that is written */
 
 /* True if the budget of the write is spent. An operation that works in steps asks after each item, so it
  * always does one, and then tells its caller whether more is left. */
 bool txn_spent(const struct txn *t);
 /* Repeats a statement that changes one item, until it finds none or the budget is spent. True: the budget
- * ended the work. A table that the schema lacks counts as empty. */
+ * ended the work. */
 #define sql_run_repeatedly(t, text, ...) sql_run_repeatedly_values(t, text, SQL_VALUES(__VA_ARGS__))
 bool sql_run_repeatedly_values(struct txn *t, const char *text, const struct sql_value *values);
 

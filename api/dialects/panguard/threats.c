@@ -52,22 +52,7 @@ static enum err subject_of(struct arena *a, const char *value, json_t **ret, str
     return OK;
 }
 
-/* A cluster with an older version stores no addresses and no labels. The report itself matters more than its
- * labels, so they only get a warning. */
-static enum err version_check(struct http_request *req, const json_t *args, struct why *why)
-{
-    if (meta_reader_schema(worker_of(req)->reader) >= V0_6)
-        return OK;
-    if (json_object_get(args, THREAT_IP))
-        return fail(why, ERR_BAD_REQUEST,
-                    "IP address indicators are not supported until the cluster is upgraded to 0.6.0");
-    if (json_object_get(args, "campaign") || json_object_get(args, "country") ||
-        json_object_get(args, "mitreIds"))
-        reply_warn(req, "campaign, country and mitreIds are ignored until the cluster is upgraded to 0.6.0");
-    return OK;
-}
-
-/* Earlier releases ignored these fields, so a malformed one must not cost the client its report. */
+/* The report matters more than its labels, so a malformed one only gets a warning. */
 static void labels_add(struct http_request *req, const json_t *body, json_t *args)
 {
     static const char *const labels[] = { "campaign", "country", "mitreIds" };
@@ -102,7 +87,7 @@ static enum err indicator_read(struct http_request *req, const json_t *body, jso
     if (e)
         return e;
     labels_add(req, body, *ret);
-    return version_check(req, *ret, why);
+    return OK;
 }
 
 /* A new reference; NULL: the report has neither a risk nor a known severity. */
@@ -189,7 +174,7 @@ void panguard_reports(struct http_request *req)
     struct report_query query = {
         .indicator = id, .since_ms = page.since_ms, .offset = page.offset, .limit = page.limit
     };
-    bool has_events = !id && may(principal_of(req), PERM_AGENT_READ) && agents_ready(worker_of(req)->reader);
+    bool has_events = !id && may(principal_of(req), PERM_AGENT_READ);
     json_t *items = has_events ? panguard_reports_and_events(req, &page, &total)
                                : panguard_report_rows(req, &query, &total);
     panguard_reply_page(req, &page, items, total);

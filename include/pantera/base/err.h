@@ -28,7 +28,7 @@ enum err {
 
 enum cause {
     CAUSE_NONE,
-#define CAUSE(name, words) CAUSE_##name,
+#define CAUSE(name) CAUSE_##name,
 #include "pantera/base/cause.def"
 #undef CAUSE
     CAUSE_END
@@ -65,8 +65,7 @@ void why_fill(struct why *why, enum cause cause, const char *culprit, const char
 
 enum cause why_cause(const struct why *why); /* `why` may be NULL */
 const char *cause_name(enum cause cause);    /* "" for CAUSE_NONE */
-/* The cause in another program's answer. `name` is NULL if the answer has none. */
-enum cause cause_received(const char *name, const char *message);
+enum cause cause_by_name(const char *name);  /* CAUSE_NONE for NULL, and for an unknown name */
 /* `why`'s text, or the error's own. */
 const char *why_text(const struct why *why, enum err e);
 /* errno → err: ENOSPC, EDQUOT → NO_SPACE; ENOENT → NOT_FOUND; ... ; else IO. */

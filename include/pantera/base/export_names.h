@@ -8,6 +8,6 @@
 /* A label without a file in this folder is a receipt (src/cli/migrate/export_receipt.h). Every format accepts
  * it, and neither search nor the audit log shows it. */
 #define IMPORT_RECEIPT_FOLDER ".pantera-receipts/"
-#define IMPORT_RECEIPT_TYPE "receipt" /* its X-Pantera-Repo-Type, which earlier releases reject */
+#define IMPORT_RECEIPT_TYPE "receipt" /* its X-Pantera-Repo-Type */
 
 #endif

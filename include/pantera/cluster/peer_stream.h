@@ -3,8 +3,7 @@
  * What:    it uses the peer port and the cluster's certificates. The cluster thread only accepts the
  *          connection, so the data never delays raft. A reader that takes no message stops the writer.
  * Threads: a stream belongs to the loop that starts it.
- * Errors:  a stream breaks when the other side closes it, refuses it, or is gone. Nodes before 0.4.0
- *          refuse every stream. */
+ * Errors:  a stream breaks when the other side closes it, refuses it, or is gone. */
 #ifndef PANTERA_CLUSTER_PEER_STREAM_H
 #define PANTERA_CLUSTER_PEER_STREAM_H
 

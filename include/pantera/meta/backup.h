@@ -78,7 +78,7 @@ struct restore_order {
     const json_t *predecessors; /* This list becomes the value of PREDECESSORS_SETTING. */
     const struct job_row *job;  /* the only job that the new cluster knows: the one that restores it */
 };
-/* May be repeated. NOT_IMPLEMENTED: the backup's schema is too new or too old. */
+/* May be repeated. CONFLICT: the backup's schema is newer than the cluster's. */
 enum err meta_restore(const char *path, const struct restore_order *order, struct why *why);
 /* CONFLICT: the cluster is in use, because it has artifacts, or other repositories than at its start.
  * A deleted repository counts only with an explicit `keep_deleted`. */

@@ -8,8 +8,9 @@
 
 #include "pantera/meta.h"
 
-/* The decision is a setting, because the leader that stores a hold may run any older release. Its value is
- * {"hold": true} or {"finalized": SCHEMA}. */
+#define REWRITE_OP "rewrite.step"
+
+/* The value of this setting is {"hold": true} or {"finalized": SCHEMA}. */
 #define UPGRADE_SETTING "upgrade"
 
 struct upgrade_decision {

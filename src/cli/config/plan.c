@@ -102,7 +102,7 @@ static bool refusal_report(struct config_run *run, struct config_item *o)
 
     if (o->change == CONFIG_DELETE) {
         if (o->kind == CONFIG_REPOSITORY &&
-            cause_received(json_string_at(o->verdict.body, "cause"), message) == CAUSE_NOT_EMPTY)
+            cause_by_name(json_string_at(o->verdict.body, "cause")) == CAUSE_NOT_EMPTY)
             config_mistake(run, o, NULL, "it contains files; add --delete-files to let --prune delete it");
         else
             config_mistake(run, o, NULL, "--prune cannot delete it: %s", message);

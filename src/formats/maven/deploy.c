@@ -103,17 +103,6 @@ void maven_releases_finish(struct upload *u, struct worker *w, const struct repo
     }
 }
 
-/* Nodes up to 0.6.0 note the last finished build, and hold back later ones. Without the note they offer every
- * complete build, so deleting it keeps them current during an upgrade and after a rollback. */
-static void old_note_delete(struct upload *u, struct worker *w, const struct repo *repo, const char *folder)
-{
-    const char *path = arena_printf(&u->arena, ".maven/finished/%s.txt", folder);
-    struct registry_stat note;
-
-    if (registry_stat(w->registry, &u->arena, repo, path, &note) == OK)
-        upload_take(u, path, note.digests.sha256);
-}
-
 void maven_build_finish(struct upload *u, struct worker *w, const struct repo *repo, const char *folder,
                         const char *build)
 {
@@ -124,5 +113,4 @@ void maven_build_finish(struct upload *u, struct worker *w, const struct repo *r
         return;
     const char *artifact = path_file_name(maven_parent(a, folder));
     release_finish(u, w, repo, arena_printf(a, "%s/%s-%s%s.pom", folder, artifact, base, build));
-    old_note_delete(u, w, repo, folder);
 }

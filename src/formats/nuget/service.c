@@ -129,8 +129,7 @@ static void service_reply(struct http_request *req, const char *base, bool has_v
 
     for (size_t i = 0; i < sizeof resources / sizeof *resources; i++)
         resource_add(list, resources[i].type, base, resources[i].path);
-    if (meta_reader_schema(worker_of(req)->reader) >= V0_6) /* an older node would fail the push */
-        resource_add(list, "SymbolPackagePublish/4.9.0", base, "symbolpackage");
+    resource_add(list, "SymbolPackagePublish/4.9.0", base, "symbolpackage");
     if (has_vulnerabilities)
         resource_add(list, VULNERABILITIES_TYPE, base, "vulnerabilities/index.json");
     reply_json(req, 200, json_pack("{s:s, s:o}", "version", "3.0.0", "resources", list));

@@ -262,7 +262,7 @@ static enum err source_follow(struct job *j, struct upstream *upstream, const ch
     struct why cause = { "" };
 
     f.position = json_in(&j->arena, position ? position : json_object());
-    if (advisory_relations_ready(j->worker.reader) && !json_flag_at(f.position, "has_relations"))
+    if (!json_flag_at(f.position, "has_relations"))
         f.position = json_in(&j->arena, json_pack("{s:b}", "has_relations", true));
     json_object_set_new(j->progress, "source", json_string(url));
     buf_init(&f.batch, (size_t)2 * OSV_FILE_MOST);

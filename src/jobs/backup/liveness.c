@@ -70,7 +70,7 @@ static enum err look(const struct storage_map *m, struct watched *p, struct why 
     if (e != OK)
         return e;
     e = marker_newest(m->job, p->place->store, p->claims, *p->marker ? p->marker : p->after, p->marker, why);
-    if (e == OK && !*p->marker && !storage_claims_available(m->metadata))
+    if (e == OK && !*p->marker && !storage_claims_exist(m->metadata))
         e = piece_newest(m, p, why);
     return storage_place_fail(p->place, e, why);
 }
@@ -120,10 +120,11 @@ enum err first_cluster_watch(const struct storage_map *m, struct why *why)
         watch_add(&w, m->of_backup, artifacts);
         watch_add(&w, m->of_backup, claim_ids(m->job, m->metadata, m->backup->cluster, CLAIM_BACKUPS));
     }
-    if (m->is_in_place && !storage_claims_available(m->metadata))
-        job_warn(m->job, "cannot tell whether the original cluster is still running, because its version is "
-                         "older than 0.5.0. Shut it down permanently before you allow deletions; otherwise, "
-                         "this cluster may delete files that the original still needs");
+    if (m->is_in_place && !storage_claims_exist(m->metadata))
+        job_warn(m->job,
+                 "cannot tell whether the original cluster is still running, because it has written "
+                 "no ownership markers. Shut it down permanently before you allow deletions; otherwise, "
+                 "this cluster may delete files that the original still needs");
     for (unsigned i = 0; e == OK && i < w.count; i++) {
         e = look_first(m, &w.places[i], why);
         goes_on |= w.places[i].until_ms != 0;

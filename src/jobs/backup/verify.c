@@ -14,6 +14,7 @@
 #include "pantera/base/log.h"
 #include "pantera/meta/artifacts/blob.h"
 #include "pantera/meta/backup.h"
+#include "pantera/meta/replay.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/storage_claim.h"
 #include "pantera/registry.h"
@@ -123,6 +124,8 @@ static enum err read_files(struct verification *v, struct why *why)
         arena_printf(&v->job->arena, "%s/verified.db", cluster_data_dir(v->job->worker.cluster));
     enum err e = backup_metadata(v->job, v->store, v->backup, path, why);
 
+    if (!e)
+        e = meta_copy_migrate(path, SCHEMA_FLOOR, why);
     if (!e)
         v->metadata = meta_frozen_open(path);
     unlink(path);

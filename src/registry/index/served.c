@@ -25,7 +25,7 @@ bool served_entry_attach(struct worker *w, const struct repo *proxy, const char 
 {
     if (!proxy || !package || !facts->entry || !facts->scope || strlen(facts->entry) > ENTRY_MAX)
         return false;
-    if (!served_entries_ready(w->reader) || !policy_has_cooldown(w->registry, proxy, package))
+    if (!policy_has_cooldown(w->registry, proxy, package))
         return false;
     json_t *served = json_pack("{s:s, s:s}", "scope", facts->scope, "entry", facts->entry);
     return served && json_object_set_new(args, "served", served) == 0;

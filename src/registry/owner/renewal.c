@@ -118,8 +118,6 @@ enum err owner_check(const struct worker *w, const char *store, enum claim_subje
 {
     struct storage_claim claim;
 
-    if (!storage_claims_available(w->reader)) /* An older leader would not renew the markers. */
-        return OK;
     if (!storage_claim_get(w->reader, store, subject, &claim))
         return fail(why, ERR_NOT_FOUND, "storage '%.100s' does not exist", store);
     enum err e = conflict_check(&claim, takeover_get(w->reader), why);

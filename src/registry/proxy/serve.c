@@ -464,7 +464,6 @@ static struct serve *serve_new(struct http_request *req, const struct repo *repo
     };
     s->repo = repo_ref_of(repo);
     s->begun_ms = clock_wall_ms();
-    site_request_prepare(s);
     s->guessed_package = s->want.package;
     s->guessed_version = s->want.version;
     const char *package = want->named_by_index ? NULL : s->want.package;

@@ -176,7 +176,6 @@ bool serve_stored(struct serve *s, const struct repo *member); /* true: it answe
 void serve_landed(struct serve *s);                            /* a flight has stored the file */
 
 /* --- serve_site.c --- */
-void site_request_prepare(struct serve *s); /* before the first member's turn */
 /* `accept`, as in upstream_row, shows that the response is for other clients. */
 bool site_is_for_others(const struct serve *s, const char *accept);
 bool site_has_variant(const struct serve *s, const struct repo *member);

@@ -17,15 +17,6 @@
 #include "src/registry/proxy/links.h"
 #include "src/registry/proxy/serve.h"
 
-void site_request_prepare(struct serve *s)
-{
-    /* During an upgrade, a copy could not say whom it is for. */
-    if (s->want.is_passed_on && !upstream_knows_sites(s->worker->reader)) {
-        s->want.is_passed_on = false;
-        s->want.accept = NULL;
-    }
-}
-
 bool site_is_for_others(const struct serve *s, const char *accept)
 {
     return accept && s->want.is_passed_on && !s->plain_path && strcmp(accept, s->want.accept) != 0;

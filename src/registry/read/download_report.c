@@ -3,8 +3,7 @@
  *
  * The first download of a file is reported *in words*, with the texts of its downloader and its file. The
  * leader replies with the id of its version (download_report_learn). After that, a download of the file takes
- * a byte or two in its downloader's *set* of versions, and costs the leader no lookup. Until an upgrade is
- * finished, the leader sends no ids, so every download is reported in words. */
+ * a byte or two in its downloader's *set* of versions, and costs the leader no lookup. */
 #include "src/registry/read/download_report.h"
 
 #include <stdlib.h>

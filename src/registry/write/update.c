@@ -375,7 +375,7 @@ void registry_update(struct worker *w, const struct repo *repo, const struct reg
     u->order.path = arena_strdup(&u->arena, order->path);
     u->order.content_type = order->content_type ? arena_strdup(&u->arena, order->content_type) : NULL;
     u->order.req = NULL;
-    u->order.key = document_tails_available(w->reader) ? arena_strdup_or_null(&u->arena, order->key) : NULL;
+    u->order.key = arena_strdup_or_null(&u->arena, order->key);
     u->repo = repo_ref_of(repo);
     if (order->req) {
         u->audit = audit_envelope(order->req);

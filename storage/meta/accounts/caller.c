@@ -25,7 +25,7 @@ static const char **roles_of(struct txn *t, const char *user, unsigned *ret_coun
     const char **roles = arena_alloc(txn_arena(t), (room + 1) * sizeof *roles);
 
     sql_end(q);
-    bool is_refused = txn_has(t, LINK_STATE_SCHEMA) && sql_exists(t, LINK_REFUSING("?"), user);
+    bool is_refused = sql_exists(t, LINK_REFUSING("?"), user);
     q = sql_txn(t, "SELECT r.permissions FROM user u JOIN role r ON r.enabled AND "
                    "(r.name IN (SELECT role FROM user_role WHERE user = u.name) OR "
                    "(NOT ?2 AND r.name = 'default/' || u.provider) OR " ROLE_IS_EVERYBODYS(

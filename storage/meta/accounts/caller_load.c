@@ -7,8 +7,6 @@
 void caller_loads_each(struct meta_reader *r, int64_t first_minute, int64_t limit,
                        void (*each)(const struct caller_load *load, void *arg), void *arg)
 {
-    if (!reader_has(r, "caller_minute"))
-        return;
     struct sql *q = sql_query(r,
                               "SELECT caller, sum(requests), sum(rejected), sum(bytes) FROM caller_minute "
                               "WHERE minute >= ? GROUP BY caller ORDER BY 2 DESC, 1 LIMIT ?",
@@ -27,8 +25,6 @@ void caller_loads_store(struct txn *t, const json_t *callers)
 {
     int64_t minute = txn_now(t) / 60000;
 
-    if (!txn_has(t, "caller_minute"))
-        return;
     for (size_t i = 0; i < json_array_size(callers) && i < CALLER_LOAD_REPORTED; i++) {
         const json_t *row = json_array_get(callers, i);
         const char *name = json_string_value(json_array_get(row, 0));

@@ -41,11 +41,6 @@ enum err op_device_begin(struct txn *t, const json_t *args, json_t **ret_result,
                       "sssi", code, device, client, txn_now(t) + LIFE_MS);
 }
 
-static bool records_approver(struct txn *t)
-{
-    return txn_has(t, "last_sign_in"); /* The same migration adds the column. */
-}
-
 enum err op_device_answer(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *code = arg_text(args, "code"), *user = arg_text(args, "user");
@@ -59,7 +54,7 @@ enum err op_device_answer(struct txn *t, const json_t *args, json_t **ret_result
                "sisi", user, (int64_t)json_is_true(json_object_get(args, "allow")), code, txn_now(t));
     if (!e && !sql_changes(t))
         return fail(why, ERR_NOT_FOUND, "no pending device sign-in matches this code");
-    if (e || !t->trace || !t->trace->envelope || !records_approver(t))
+    if (e || !t->trace || !t->trace->envelope)
         return e;
     return sql_do(t, "UPDATE device_login SET approver = ? WHERE code = ?", "ss",
                   json_text(txn_arena(t), json_deep_copy(t->trace->envelope)), code);
@@ -67,8 +62,6 @@ enum err op_device_answer(struct txn *t, const json_t *args, json_t **ret_result
 
 static bool approver_is_revoked(struct txn *t, const char *device)
 {
-    if (!records_approver(t))
-        return false;
     struct sql *q = sql_txn(t, "SELECT approver FROM device_login WHERE device = ? AND approver NOT NULL");
     sql_bind(q, "s", device);
     json_t *envelope = sql_row(q) ? json_in(txn_arena(t), json_loads(sql_str(q, 0, NULL), 0, NULL)) : NULL;
@@ -76,7 +69,7 @@ static bool approver_is_revoked(struct txn *t, const char *device)
     return revocation_refuses(t, envelope, NULL) != OK;
 }
 
-/* The permission ends with the credential that gave it. Older clusters know only the user's epoch. */
+/* The permission ends with the credential that gave it. */
 enum err op_device_take(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *device = arg_text(args, "device");

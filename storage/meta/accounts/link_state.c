@@ -12,8 +12,6 @@
 
 json_t *link_state_get(struct meta_reader *r, struct arena *a, const char *user, const char *provider)
 {
-    if (!reader_has(r, LINK_STATE_SCHEMA))
-        return NULL;
     struct sql *q = sql_query(r, "SELECT ifnull(state, '{}') FROM user_link WHERE user = ? AND provider = ?",
                               user, provider);
     json_t *state = sql_row(q) ? json_in(a, json_loads(sql_str(q, 0, NULL), 0, NULL)) : NULL;
@@ -23,15 +21,11 @@ json_t *link_state_get(struct meta_reader *r, struct arena *a, const char *user,
 
 bool link_refuses(struct meta_reader *r, const char *user)
 {
-    if (!reader_has(r, LINK_STATE_SCHEMA))
-        return false;
     return sql_exists(r, LINK_REFUSING("?"), user);
 }
 
 bool comparison_failure_get(struct meta_reader *r, struct arena *a, struct comparison_failure *ret)
 {
-    if (!reader_has(r, "comparison_failure"))
-        return false;
     struct sql *q =
         sql_read(r, "SELECT since_ms, message FROM comparison_failure WHERE provider = " DIRECTORY_ID);
     bool found = sql_row(q);

@@ -32,16 +32,12 @@ struct name_uses name_uses_find(struct meta_reader *r, struct arena *a, const ch
                               name);
 
     uses.roles = rows_read(q, a, named);
-    if (!reader_has(r, "trust_rule")) {
-        uses.trust_rules = uses.tokens = json_in(a, json_array());
-        return uses;
-    }
     q = sql_query(r, "SELECT name FROM trust_rule, json_each(config, '$.repositories') WHERE key = ?", name);
     uses.trust_rules = rows_read(q, a, named);
-    q = token_query_read(r, ON_UNREVOKED_TOKENS("SELECT user, id, ifnull(label, '') FROM token"
-                                                " WHERE instr(scope, 'artifacts:' || ?1 || ':')"
-                                                " AND (user, id) IN (SELECT user, id",
-                                                "WHERE kind = 'api' AND valid_until_ms > ?2)"));
+    q = sql_read(r, "SELECT user, id, ifnull(label, '') FROM token"
+                    " WHERE instr(scope, 'artifacts:' || ?1 || ':')"
+                    " AND (user, id) IN (SELECT user, id FROM unrevoked_token "
+                    "WHERE kind = 'api' AND valid_until_ms > ?2)");
     sql_with(q, name, now_ms);
     uses.tokens = rows_read(q, a, (const char *const[]){ "user", "id", "label", NULL });
     return uses;

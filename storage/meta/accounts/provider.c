@@ -268,7 +268,7 @@ enum err op_provider_delete(struct txn *t, const json_t *args, json_t **ret_resu
         return e;
     suspended_tokens_end(t, row.type);
     e = sql_do(t, "DELETE FROM auth_provider WHERE id = ?", "i", row.id);
-    if (!e && txn_has(t, "comparison_failure"))
+    if (!e)
         e = sql_do(t, "DELETE FROM comparison_failure WHERE provider = ?", "i", row.id);
     /* Identities stay linked: a new provider with the same issuer finds its users again. */
     return e;
@@ -428,7 +428,7 @@ static void roles_follow(struct txn *t, const char *name, const json_t *roles, j
 }
 
 /* Keeps the groups for display only; roles never come from these rows. The limit of a provider's
- * answer bounds their size. Does nothing if an older node sent no groups or an older schema has no column. */
+ * answer bounds their size. */
 static enum err groups_keep(struct txn *t, const char *issuer, const char *subject, const json_t *groups)
 {
     if (!json_is_array(groups))
@@ -440,7 +440,7 @@ static enum err groups_keep(struct txn *t, const char *issuer, const char *subje
                         " WHERE issuer = ?2 AND subject = ?3 AND group_names IS NOT ?1",
                         "sss", text, issuer, subject);
     free(text);
-    return e == ERR_NOT_IMPLEMENTED ? OK : e;
+    return e;
 }
 
 /* A change of the user's row makes every node check the cached sessions of that user again. */
@@ -455,7 +455,7 @@ static enum err state_keep(struct txn *t, const char *name, const json_t *args)
 {
     const char *issuer = arg_text(args, "issuer"), *subject = arg_text(args, "subject");
     json_t *state = json_object_get(args, "state");
-    if (!json_is_object(state) || !txn_has(t, LINK_STATE_SCHEMA))
+    if (!json_is_object(state))
         return OK;
     bool needs_admin = json_object_get(state, "refused") && admin_remains(t);
     enum err e = sql_do(t,

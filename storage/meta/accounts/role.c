@@ -117,11 +117,7 @@ void role_list(struct meta_reader *r, struct arena *a, const struct role_query *
 
 bool admin_remains(struct txn *t)
 {
-    struct sql *q = txn_has(t, LINK_STATE_SCHEMA) ? sql_txn(t, ADMIN_ROLES("", AND_NOT_REFUSED) " LIMIT 1")
-                                                  : sql_txn(t, ADMIN_ROLES("", "") " LIMIT 1");
-    bool remains = sql_row(q);
-    sql_end(q);
-    return remains;
+    return sql_exists(t, ADMIN_ROLES("", AND_NOT_REFUSED));
 }
 
 json_t *local_admins(struct meta_reader *r)
@@ -145,9 +141,7 @@ json_t *local_admins(struct meta_reader *r)
 
 bool admin_can_sign_in(struct txn *t)
 {
-    if (txn_has(t, LINK_STATE_SCHEMA))
-        return sql_exists(t, ADMIN_ROLES(AND_CAN_SIGN_IN, AND_NOT_REFUSED));
-    return sql_exists(t, ADMIN_ROLES(AND_CAN_SIGN_IN, ""));
+    return sql_exists(t, ADMIN_ROLES(AND_CAN_SIGN_IN, AND_NOT_REFUSED));
 }
 
 /* Only a change of such a role can remove the last administrator, so other changes need not read them all. */

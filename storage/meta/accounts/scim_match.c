@@ -50,21 +50,14 @@ static void account_claim(struct txn *t, const char *provider, const char *user,
                   external_id) == OK);
 }
 
-static bool remembers_deleted_records(struct txn *t)
-{
-    return meta_reader_schema(txn_reader(t)) >= V0_8;
-}
-
 void scim_record_deleted(struct txn *t, const char *user, const char *external_id)
 {
-    if (remembers_deleted_records(t))
-        check(sql_run(t, "UPDATE scim_disabled SET external_id = ? WHERE user = ?", external_id, user) == OK);
+    check(sql_run(t, "UPDATE scim_disabled SET external_id = ? WHERE user = ?", external_id, user) == OK);
 }
 
 static bool is_returning(struct txn *t, const struct scim_person *person)
 {
-    return remembers_deleted_records(t) &&
-           sql_exists(t, "SELECT 1 FROM scim_disabled WHERE user = ? AND external_id IS ?", person->name_key,
+    return sql_exists(t, "SELECT 1 FROM scim_disabled WHERE user = ? AND external_id IS ?", person->name_key,
                       person->external_id);
 }
 
@@ -136,8 +129,7 @@ void scim_relinked(struct txn *t, const char *user, const char *provider, const 
 {
     /* The subject also changes with a new app registration. Until a record or a sign-in shows that this is
      * another person, the old records must still be able to end the access. */
-    if (!txn_has(t, "scim_user") ||
-        !sql_exists(t, "SELECT 1 FROM scim_user WHERE provider = ? AND external_id = ?", provider, subject))
+    if (!sql_exists(t, "SELECT 1 FROM scim_user WHERE provider = ? AND external_id = ?", provider, subject))
         return;
     check(sql_run(t, "UPDATE last_sign_in SET external_id = ? WHERE user = ? AND provider = ?", subject, user,
                   provider) == OK);
@@ -155,7 +147,7 @@ static bool is_newcomer(struct txn *t, const struct scim_person *person)
 {
     bool is_active = false, has_account = false;
 
-    if (!txn_has(t, "scim_user") || json_array_size(scim_accounts_with_id(t, person)) > 0)
+    if (json_array_size(scim_accounts_with_id(t, person)) > 0)
         return false;
     struct sql *q = sql_query(t, "SELECT active, user FROM scim_user WHERE provider = ? AND external_id = ?",
                               person->provider, person->external_id);

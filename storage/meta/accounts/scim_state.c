@@ -96,8 +96,6 @@ enum scim_state scim_account_state(struct meta_reader *r, const char *user)
 {
     unsigned providers = 0, active = 0, deactivated = 0;
 
-    if (!reader_has(r, "scim_user"))
-        return SCIM_UNKNOWN;
     struct sql *q = sql_query(r,
                               "SELECT p.type FROM user u, auth_provider p WHERE u.name = ? "
                               "AND (p.enabled OR NOT " HAS_ENABLED_PROVIDER ") "
@@ -235,8 +233,6 @@ bool scim_account_settle(struct txn *t, const char *user)
 
 void scim_deactivation_forget(struct txn *t, const char *user)
 {
-    if (!txn_has(t, "scim_disabled"))
-        return;
     check(sql_run(t, "DELETE FROM scim_disabled WHERE user = ?", user) == OK);
     t->has_unlisted_change |= sql_changes(t) > 0;
 }

@@ -35,7 +35,7 @@ static int64_t period_ms_of(struct meta_reader *r, const char *user)
 /* Without a recorded sign-in, the period counts from the creation of the account. */
 int64_t sign_in_due_ms(struct meta_reader *r, const char *user)
 {
-    int64_t period_ms = reader_has(r, "last_sign_in") ? period_ms_of(r, user) : 0;
+    int64_t period_ms = period_ms_of(r, user);
 
     if (!period_ms)
         return 0;
@@ -67,8 +67,6 @@ void suspended_tokens_end(struct txn *t, const char *provider)
 
 void sign_in_record(struct txn *t, const char *user, const char *provider, const char *external_id)
 {
-    if (!txn_has(t, "last_sign_in"))
-        return;
     check(sql_run(t,
                   "INSERT INTO last_sign_in (user, provider, time_ms, external_id) VALUES (?1, ?2, ?3, ?4) "
                   "ON CONFLICT DO UPDATE SET time_ms = ?3, external_id = ?4",
@@ -78,8 +76,6 @@ void sign_in_record(struct txn *t, const char *user, const char *provider, const
 
 void sign_ins_forget(struct txn *t, const char *user)
 {
-    if (!txn_has(t, "last_sign_in"))
-        return;
     check(sql_run(t, "DELETE FROM last_sign_in WHERE user = ?", user) == OK);
     check(sql_run(t, "UPDATE scim_user SET user = NULL WHERE user = ?", user) == OK);
     scim_deactivation_forget(t, user);

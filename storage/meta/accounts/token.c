@@ -36,7 +36,7 @@ static void token_of_row(struct sql *q, struct arena *a, struct token *ret)
 enum err token_get(struct meta_reader *r, struct arena *a, const char *user, const char *id,
                    struct token *ret, struct why *why)
 {
-    struct sql *q = token_query_read(r, ON_CURRENT_TOKENS("SELECT " COLUMNS, "WHERE user = ? AND id = ?"));
+    struct sql *q = sql_read(r, "SELECT " COLUMNS " FROM current_token WHERE user = ? AND id = ?");
     sql_bind(q, "ss", user, id);
     bool found = sql_row(q);
     if (found)
@@ -62,9 +62,9 @@ void token_list(struct meta_reader *r, struct arena *a, const char *user, const 
 {
     unsigned n = 0;
     struct token *tokens = arena_alloc(a, API_TOKENS * sizeof *tokens);
-    struct sql *q = token_query_read(
-        r, ON_UNREVOKED_TOKENS("SELECT " COLUMNS " FROM token WHERE user = ?1 AND id IN (SELECT id",
-                               "WHERE user = ?1 AND kind = ?2) ORDER BY created_ms DESC, id"));
+    struct sql *q =
+        sql_read(r, "SELECT " COLUMNS " FROM token WHERE user = ?1 AND id IN (SELECT id FROM unrevoked_token "
+                    "WHERE user = ?1 AND kind = ?2) ORDER BY created_ms DESC, id");
     sql_bind(q, "ss", user, type);
     while (n < API_TOKENS && sql_row(q))
         token_of_row(q, a, &tokens[n++]);
@@ -97,7 +97,7 @@ bool token_family_ended(struct meta_reader *r, const char *user, const char *fam
 
 /* --- tokens with a secret --- */
 
-#define WITH_SECRET(select, rest) ON_CURRENT_TOKENS(select, "WHERE secret IS NOT NULL" rest)
+#define WITH_SECRET(select, rest) select " FROM current_token WHERE secret IS NOT NULL" rest
 #define SECRETS(rest) WITH_SECRET("SELECT " COLUMNS ", user, secret", rest)
 
 static void secret_of_row(struct sql *q, struct arena *a, struct token *ret)
@@ -110,7 +110,7 @@ static void secret_of_row(struct sql *q, struct arena *a, struct token *ret)
 enum err token_find(struct meta_reader *r, struct arena *a, const char *id, struct token *ret,
                     struct why *why)
 {
-    struct sql *q = token_query_read(r, SECRETS(" AND id = ?"));
+    struct sql *q = sql_read(r, SECRETS(" AND id = ?"));
     sql_bind(q, "s", id);
     bool found = sql_row(q);
     if (found)
@@ -126,12 +126,11 @@ int64_t token_each(struct meta_reader *r, struct arena *a, const char *user, int
     const char *last = user ? user : COMPONENT_OWNER "\xf4\x8f\xbf\xbf"; /* U+10FFFF sorts after every name */
     struct token token;
     sql_snapshot_begin(r);
-    struct sql *q = token_query_read(r, WITH_SECRET("SELECT count(*)", " AND user BETWEEN ? AND ?"));
+    struct sql *q = sql_read(r, WITH_SECRET("SELECT count(*)", " AND user BETWEEN ? AND ?"));
     sql_bind(q, "ss", first, last);
     int64_t total = sql_row(q) ? sql_int(q, 0) : 0;
     sql_end(q);
-    q = token_query_read(r,
-                         SECRETS(" AND user BETWEEN ? AND ? ORDER BY created_ms DESC, id LIMIT ? OFFSET ?"));
+    q = sql_read(r, SECRETS(" AND user BETWEEN ? AND ? ORDER BY created_ms DESC, id LIMIT ? OFFSET ?"));
     sql_bind(q, "ssii", first, last, limit, offset);
     while (sql_row(q)) {
         secret_of_row(q, a, &token);
@@ -192,8 +191,8 @@ static bool token_exists(struct txn *t, const char *user, const char *id)
 
 static bool token_is_unrevoked(struct txn *t, const char *user, const char *id, const char *type)
 {
-    struct sql *q = token_query_txn(
-        t, ON_CURRENT_TOKENS("SELECT 1", "WHERE user = ? AND id = ? AND type = ? AND revoked_ms IS NULL"));
+    struct sql *q = sql_txn(t, "SELECT 1 FROM current_token "
+                               "WHERE user = ? AND id = ? AND type = ? AND revoked_ms IS NULL");
     sql_bind(q, "sss", user, id, type);
     bool found = sql_row(q);
     sql_end(q);
@@ -215,9 +214,9 @@ static enum err token_insert(struct txn *t, const char *user, const char *id, co
 static enum err oldest_session_delete(struct txn *t, const char *user)
 {
     struct sql *q =
-        token_query_txn(t, ON_UNREVOKED_TOKENS("SELECT id FROM token WHERE user = ?1 AND id IN (SELECT id",
-                                               "WHERE user = ?1 AND kind = 'refresh' AND valid_until_ms > ?2)"
-                                               " ORDER BY created_ms LIMIT 1"));
+        sql_txn(t, "SELECT id FROM token WHERE user = ?1 AND id IN (SELECT id FROM unrevoked_token "
+                   "WHERE user = ?1 AND kind = 'refresh' AND valid_until_ms > ?2)"
+                   " ORDER BY created_ms LIMIT 1");
     sql_bind(q, "si", user, txn_now(t));
     const char *id = sql_row(q) ? sql_str(q, 0, txn_arena(t)) : NULL;
     sql_end(q);
@@ -235,11 +234,9 @@ static enum err room_for(struct txn *t, const char *user, bool api, struct why *
     return !api && count >= SESSIONS ? oldest_session_delete(t, user) : OK;
 }
 
-/* During an upgrade the column can be missing. The token works without it. */
 static enum err scope_keep(struct txn *t, const char *user, const char *id, const char *scope)
 {
-    enum err e = sql_do(t, "UPDATE token SET scope = ? WHERE user = ? AND id = ?", "sss", scope, user, id);
-    return e == ERR_NOT_IMPLEMENTED ? OK : e;
+    return sql_do(t, "UPDATE token SET scope = ? WHERE user = ? AND id = ?", "sss", scope, user, id);
 }
 
 static enum err token_shorten(struct txn *t, const char *user, const char *id, int64_t left_ms,
@@ -315,8 +312,6 @@ static enum err family_end(struct txn *t, const char *user, const char *id, cons
 /* Not every client keeps the new refresh token. False: the successor was used, or the session has ended. */
 static bool unused_successor_revoke(struct txn *t, const char *user, const char *id, const char *family)
 {
-    if (!txn_has(t, "unused_successor"))
-        return false;
     check(sql_do(t,
                  "UPDATE token SET revoked_ms = ?1 WHERE user = ?2 AND id = "
                  "(SELECT id FROM unused_successor WHERE user = ?2 AND family = ?3 AND predecessor = ?4)",
@@ -360,7 +355,7 @@ enum err op_token_refresh(struct txn *t, const json_t *args, json_t **ret_result
     e = sql_do(t, "UPDATE token SET revoked_ms = ? WHERE user = ? AND id = ?", "iss", txn_now(t), user, id);
     if (!e)
         e = token_insert(t, user, new_id, "refresh", label, family, arg_int(args, "expires_ms", 0));
-    if (!e && txn_has(t, "unused_successor"))
+    if (!e)
         e = sql_do(t, "UPDATE token SET predecessor = ? WHERE user = ? AND id = ?", "sss", id, user, new_id);
     if (!e)
         *ret_result = json_pack("{s:b}", "reused", false);

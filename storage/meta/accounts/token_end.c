@@ -9,21 +9,10 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/internal.h"
 
-struct sql *token_query_read(struct meta_reader *r, const char *text, const char *old_text)
-{
-    return sql_read(r, reader_has(r, "token_end") ? text : old_text);
-}
-
-struct sql *token_query_txn(struct txn *t, const char *text, const char *old_text)
-{
-    return sql_txn(t, txn_has(t, "token_end") ? text : old_text);
-}
-
-/* True if each token's row must be updated at once. During an upgrade, older nodes do not read the table
- * token_end. A restore compares the rows of tokens directly, and has no write budget to keep. */
+/* True if each token's row must be updated at once. A restore compares the rows of tokens directly, and has no write budget to keep. */
 static bool changes_each_row(struct txn *t)
 {
-    return !txn_has(t, "token_end") || !t->meta;
+    return !t->meta;
 }
 
 void tokens_end(struct txn *t, const char *user, const char *family)
@@ -60,17 +49,16 @@ void tokens_forget(struct txn *t, const char *user)
 
 void token_set_generation(struct txn *t, const char *user, const char *id)
 {
-    if (txn_has(t, "token_end"))
-        check(sql_run(t,
-                      "UPDATE token SET generation = ifnull((SELECT value FROM counter WHERE name = "
-                      "'token_end'), 0) WHERE user = ? AND id = ?",
-                      user, id) == OK);
+    check(sql_run(t,
+                  "UPDATE token SET generation = ifnull((SELECT value FROM counter WHERE name = "
+                  "'token_end'), 0) WHERE user = ? AND id = ?",
+                  user, id) == OK);
 }
 
 int64_t tokens_count_valid(struct txn *t, const char *user, const char *kind)
 {
-    struct sql *q = token_query_txn(
-        t, ON_UNREVOKED_TOKENS("SELECT count(*)", "WHERE kind = ? AND user = ? AND valid_until_ms > ?"));
+    struct sql *q = sql_txn(t, "SELECT count(*) FROM unrevoked_token "
+                               "WHERE kind = ? AND user = ? AND valid_until_ms > ?");
 
     return sql_first_number(sql_with(q, kind, user, txn_now(t)));
 }

@@ -17,8 +17,7 @@ bool token_sweep_due(struct meta_reader *r, int64_t settled_ms)
     if (sql_exists(r, "SELECT 1 FROM token WHERE expires_ms < ?", settled_ms - KEEP_EXPIRED_MS) ||
         sql_exists(r, "SELECT 1 FROM user WHERE erase_ms < ?", settled_ms))
         return true;
-    return reader_has(r, "token_end") &&
-           sql_exists(r,
+    return sql_exists(r,
                       "SELECT 1 FROM token_end WHERE is_pending UNION ALL "
                       "SELECT 1 FROM local_revoked_permanent_token WHERE revoked_ms < ?",
                       settled_ms - KEEP_REVOKED_MS);
@@ -90,14 +89,13 @@ static bool finish_end(struct txn *t)
 enum err op_token_sweep(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     int64_t settled_ms = txn_settled(t);
-    bool has_ends = txn_has(t, "token_end"), more;
+    bool more;
     enum err e = users_erase_due(t, settled_ms, why);
 
     if (e != OK)
         return e;
     do
-        more =
-            delete_expired(t, settled_ms) || (has_ends && (finish_end(t) || delete_revoked(t, settled_ms)));
+        more = delete_expired(t, settled_ms) || finish_end(t) || delete_revoked(t, settled_ms);
     while (more && !txn_spent(t));
     *ret_result = json_pack("{s:b}", "more", more);
     return OK;

@@ -25,8 +25,6 @@ unsigned trust_rule_list(struct meta_reader *r, struct arena *a, const char *nam
     unsigned count = 0;
 
     *ret = NULL;
-    if (!reader_has(r, "trust_rule"))
-        return 0;
     struct sql *q = sql_query(r,
                               "SELECT name, account, version, created_ms, config FROM trust_rule "
                               "WHERE (?1 IS NULL OR name = ?1) AND (?2 IS NULL "
@@ -130,8 +128,7 @@ enum err op_trust_delete(struct txn *t, const json_t *args, json_t **ret_result,
 
 void trust_rules_forget(struct txn *t, const char *account)
 {
-    if (txn_has(t, "trust_rule"))
-        check(!sql_run(t, "DELETE FROM trust_rule WHERE account = ?", account));
+    check(!sql_run(t, "DELETE FROM trust_rule WHERE account = ?", account));
 }
 
 /* --- tokens --- */
@@ -140,8 +137,6 @@ int64_t job_tokens_count_valid(struct txn *t, const char *account)
 {
     int64_t count = 0;
 
-    if (!txn_has(t, "trust_rule"))
-        return 0;
     struct sql *q = sql_query(t, "SELECT name FROM trust_rule WHERE account = ?", account);
     while (sql_row(q))
         count += tokens_count_valid(t, account, family_of(t, sql_str(q, 0, NULL)));
@@ -155,11 +150,10 @@ enum err op_trust_exchange(struct txn *t, const json_t *args, json_t **ret_resul
                *id = json_get_text(args, "id");
     const char *family = family_of(t, rule);
 
-    struct sql *q = token_query_txn(
-        t, ON_CURRENT_TOKENS("SELECT 1 FROM trust_rule r JOIN user u ON u.name = r.account "
-                             "WHERE r.name = ?1 AND r.version = ?2 AND u.name = ?3 AND u.enabled "
-                             "AND u.epoch_ms = ?4 AND NOT EXISTS (SELECT 1",
-                             "WHERE user = ?3 AND id = ?5 AND revoked_ms IS NOT NULL)"));
+    struct sql *q = sql_txn(t, "SELECT 1 FROM trust_rule r JOIN user u ON u.name = r.account "
+                               "WHERE r.name = ?1 AND r.version = ?2 AND u.name = ?3 AND u.enabled "
+                               "AND u.epoch_ms = ?4 AND NOT EXISTS (SELECT 1 FROM current_token "
+                               "WHERE user = ?3 AND id = ?5 AND revoked_ms IS NOT NULL)");
     sql_with(q, rule, arg_int(args, "version", 0), user, arg_int(args, "epoch_ms", -1), id);
     if (!sql_has_row(q))
         return fail(why, ERR_UNAUTHORIZED,
@@ -200,8 +194,6 @@ static json_t *rule_state(struct txn *t, const json_t *args, bool after)
 {
     json_t *state = NULL;
 
-    if (!txn_has(t, "trust_rule"))
-        return NULL;
     struct sql *q =
         sql_query(t, "SELECT json_set(config, '$.service_account', account) FROM trust_rule WHERE name = ?",
                   json_get_text(args, "name"));
@@ -246,7 +238,7 @@ void trust_audit_publication(struct txn *t, const struct audit_entry *change)
     const char *path, *slash = strchr(change->resource, '/');
     json_t *origin = NULL, *file;
 
-    if (!txn_has(t, "trust_rule") || !slash)
+    if (!slash)
         return;
     struct sql *q = sql_query(t, "SELECT origin FROM token WHERE user = ? AND id = ? AND origin IS NOT NULL",
                               change->actor, change->token_id);

@@ -76,8 +76,6 @@ const char *user_full_name(struct meta_reader *r, struct arena *a, const char *n
 
 bool user_awaits_erasure(struct meta_reader *r, const char *name)
 {
-    if (!reader_has(r, "user_by_erasure"))
-        return false;
     struct sql *q = sql_read(r, "SELECT 1 FROM user WHERE name = ? AND erase_ms IS NOT NULL");
     sql_bind(q, "s", name);
     bool found = sql_row(q);
@@ -373,8 +371,8 @@ enum err op_user_enable(struct txn *t, const json_t *args, json_t **ret_result, 
     /* The tokens stay revoked when the user is enabled again. */
     if (!e && !enabled)
         e = sessions_end(t, name, why);
-    if (!e && enabled) /* an older schema has no erasures */
-        (void)sql_do(t, "UPDATE user SET erase_ms = NULL WHERE name = ?", "s", name);
+    if (!e && enabled)
+        e = sql_do(t, "UPDATE user SET erase_ms = NULL WHERE name = ?", "s", name);
     if (!e && had_admin && !admin_remains(t))
         e = fail(why, ERR_CONFLICT, "'%s' is the last enabled administrator", name);
     return e;

@@ -142,13 +142,12 @@ static void record_insert(struct import *im, const json_t *record, int64_t revis
                       s.kind, s.key, id, s.package, s.versions, json_get_text(item, "registry"),
                       json_get_text(item, "fixes"), json_get_text(item, "vector"), arg_int(item, "score", -1),
                       severity_of(item), revision, i) == OK);
-    if (txn_has(im->txn, "advisory_spelling"))
-        check(sql_run(im->txn,
-                      "INSERT OR IGNORE INTO advisory_spelling SELECT family, lower(key), key "
-                      "FROM advisory_package WHERE id = ?1 AND key <> lower(key) "
-                      "UNION ALL SELECT family, lower(substr(key, instr(package, ':'))), key "
-                      "FROM advisory_package WHERE id = ?1 AND instr(package, ':')",
-                      id) == OK);
+    check(sql_run(im->txn,
+                  "INSERT OR IGNORE INTO advisory_spelling SELECT family, lower(key), key "
+                  "FROM advisory_package WHERE id = ?1 AND key <> lower(key) "
+                  "UNION ALL SELECT family, lower(substr(key, instr(package, ':'))), key "
+                  "FROM advisory_package WHERE id = ?1 AND instr(package, ':')",
+                  id) == OK);
 }
 
 /* A damaged copy never replaces a good one. A record without packages is useful only to rate its aliases,
@@ -222,23 +221,21 @@ static void source_update(const struct import *im)
               im->source, im->stored, im->newest_ms, im->is_followed ? (int64_t)0 : txn_now(im->txn)) == OK);
 }
 
-/* An older node sends only blocks, and an older schema has room only for them. */
 static enum err records_import(struct import *im, const json_t *args, struct why *why)
 {
-    bool has_tables = txn_has(im->txn, "advisory");
     const json_t *record, *unused;
     const char *id;
     size_t i;
 
     im->malware_aliases = json_in(txn_arena(im->txn), json_object());
-    if (has_tables && json_array_size(json_object_get(args, "records")) > 0)
+    if (json_array_size(json_object_get(args, "records")) > 0)
         check(sql_run(im->txn, "INSERT OR IGNORE INTO advisory_source (name) VALUES (?)", im->source) == OK);
     json_array_foreach (json_object_get(args, "records"), i, record) {
         const json_t *blocks = json_object_get(record, "blocks");
         if (!arg_text(record, "id"))
             return fail(why, ERR_BAD_REQUEST, "each advisory record must have an 'id'");
         im->invalid += (int)(json_array_size(blocks) - packages_usable(im->txn, blocks));
-        if (has_tables && json_object_get(record, "advisory") && !record_store(im, record))
+        if (json_object_get(record, "advisory") && !record_store(im, record))
             continue;
         if (json_object_get(im->malware_aliases, arg_text(record, "id")))
             continue;

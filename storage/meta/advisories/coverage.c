@@ -25,59 +25,36 @@ enum { OVERDUE_MAX_MS = 3 * 24 * 3600 * 1000 }; /* an outage over a weekend fail
     "NOT malware AND (SELECT count(DISTINCT substr(value ->> '$.package.ecosystem', 1, 5)) "                 \
     "FROM json_each(iif(json_valid(record), record, NULL), '$.affected')) = 1"
 
-/* Stands in for the table during the upgrade. Most ids are those of malware, and the index skips them. */
-#define RECORDS_WITH(ids)                                                                                    \
-    "SELECT 1 FROM advisory_package p INDEXED BY advisory_package_by_id "                                    \
-    "CROSS JOIN advisory v ON v.revision = p.revision CROSS JOIN advisory_source s ON s.name = v.source "    \
-    "WHERE " ids " AND p.family = ?1 AND s.updated_ms AND " SHOWS_COVERAGE
-
 void coverage_add(struct txn *t, int64_t revision)
 {
-    if (txn_has(t, "advisory_coverage"))
-        check(sql_run(t,
-                      "INSERT OR IGNORE INTO advisory_coverage SELECT revision, source, "
-                      "(SELECT family FROM advisory_package p WHERE p.id = advisory.id) FROM advisory "
-                      "WHERE revision = ? AND " SHOWS_COVERAGE,
-                      revision) == OK);
+    check(sql_run(t,
+                  "INSERT OR IGNORE INTO advisory_coverage SELECT revision, source, "
+                  "(SELECT family FROM advisory_package p WHERE p.id = advisory.id) FROM advisory "
+                  "WHERE revision = ? AND " SHOWS_COVERAGE,
+                  revision) == OK);
 }
 
 /* The successor of a followed source may bring no new record, so it takes over one row of each family. */
 void coverage_share(struct txn *t, int64_t revision, const char *source)
 {
-    if (txn_has(t, "advisory_coverage"))
-        check(sql_run(t,
-                      "UPDATE advisory_coverage AS c SET source = ?2 WHERE revision = ?1 AND NOT EXISTS "
-                      "(SELECT 1 FROM advisory_coverage WHERE source = ?2 AND family = c.family) "
-                      "AND (SELECT tried_ms FROM advisory_source WHERE name = c.source)",
-                      revision, source) == OK);
+    check(sql_run(t,
+                  "UPDATE advisory_coverage AS c SET source = ?2 WHERE revision = ?1 AND NOT EXISTS "
+                  "(SELECT 1 FROM advisory_coverage WHERE source = ?2 AND family = c.family) "
+                  "AND (SELECT tried_ms FROM advisory_source WHERE name = c.source)",
+                  revision, source) == OK);
 }
 
 void coverage_remove(struct txn *t, int64_t revision)
 {
-    if (txn_has(t, "advisory_coverage"))
-        check(sql_run(t, "DELETE FROM advisory_coverage WHERE revision = ?", revision) == OK);
-}
-
-static bool table_is_filled(struct meta_reader *r)
-{
-    if (!reader_has(r, "advisory_coverage"))
-        return false;
-    bool is_filling = sql_exists(r, "SELECT 1 FROM rewrite WHERE name = 'coverage of advisories'");
-    return !is_filling;
+    check(sql_run(t, "DELETE FROM advisory_coverage WHERE revision = ?", revision) == OK);
 }
 
 bool advisories_cover(struct meta_reader *r, const char *type)
 {
     struct arena a;
-    struct sql *q;
+    struct sql *q = sql_read(r, "SELECT 1 FROM advisory_source s CROSS JOIN advisory_coverage c "
+                                "ON c.source = s.name AND c.family = ? WHERE s.updated_ms");
 
-    if (!advisories_ready(r))
-        return false;
-    if (table_is_filled(r))
-        q = sql_read(r, "SELECT 1 FROM advisory_source s CROSS JOIN advisory_coverage c "
-                        "ON c.source = s.name AND c.family = ? WHERE s.updated_ms");
-    else
-        q = sql_read(r, RECORDS_WITH("p.id < 'MAL-'") " UNION ALL " RECORDS_WITH("p.id >= 'MAL.'"));
     arena_init(&a);
     bool is_covered = sql_has_row(sql_with(q, type_family(&a, type)));
     arena_release(&a);
@@ -98,8 +75,6 @@ bool advisories_are_stale(struct meta_reader *r, const char *type)
     bool is_stale = false, has_working_feed = false;
     struct arena a;
 
-    if (!table_is_filled(r))
-        return false;
     int64_t oldest_ms = clock_wall_ms() - advisory_sources_interval_ms(r) - OVERDUE_MAX_MS;
     const json_t *followed = advisory_sources_followed(r);
     struct sql *q = sql_read(r, "SELECT name, updated_ms, position = '' OR updated_ms > tried_ms "
@@ -124,8 +99,6 @@ bool advisories_are_stale(struct meta_reader *r, const char *type)
 
 json_t *advisory_source_families(struct meta_reader *r, const char *source)
 {
-    if (!table_is_filled(r))
-        return json_null();
     json_t *families = json_array();
     struct sql *q = sql_query(r,
                               "WITH RECURSIVE f(name) AS "

@@ -49,11 +49,6 @@ bool severity_read(const char *name, enum severity *ret)
     return false;
 }
 
-bool advisories_ready(struct meta_reader *r)
-{
-    return reader_has(r, "advisory");
-}
-
 /* --- one finding --- */
 
 bool finding_has_id(const struct finding *f, const char *id)
@@ -295,8 +290,7 @@ struct findings findings_of_package(struct meta_reader *r, struct arena *a, cons
     struct written stem = package_stem(a, type, key);
     struct findings all = { 0 };
 
-    if (advisories_ready(r))
-        package_append(r, a, type_family(a, type), stem.name ? stem.name : key, &all);
+    package_append(r, a, type_family(a, type), stem.name ? stem.name : key, &all);
     if (!stem.name)
         return all;
     all = only_covering(a, all, stem.versions);
@@ -332,8 +326,7 @@ struct findings findings_of_advisory(struct meta_reader *r, struct arena *a, con
 {
     struct findings all = { 0 };
 
-    if (advisories_ready(r))
-        advisory_append(r, a, id, &all);
+    advisory_append(r, a, id, &all);
     return all;
 }
 
@@ -343,8 +336,6 @@ struct findings findings_of_family(struct meta_reader *r, struct arena *a, const
     const char *family = type_family(a, type);
     struct findings all = { 0 };
 
-    if (!advisories_ready(r))
-        return all;
     struct sql *q = sql_query(
         r, "SELECT DISTINCT key FROM advisory_package WHERE family = ? AND key > ? ORDER BY key LIMIT ?",
         family, after_key, (int64_t)packages);
@@ -358,8 +349,6 @@ struct findings findings_latest(struct meta_reader *r, struct arena *a, unsigned
 {
     struct findings all = { 0 };
 
-    if (!advisories_ready(r))
-        return all;
     struct sql *q = sql_query(r, "SELECT id FROM advisory WHERE NOT withdrawn ORDER BY revision DESC LIMIT ?",
                               (int64_t)records);
     while (sql_row(q)) {
@@ -376,8 +365,7 @@ struct findings findings_latest(struct meta_reader *r, struct arena *a, unsigned
 
 bool advisories_exceed(struct meta_reader *r, unsigned records)
 {
-    return advisories_ready(r) &&
-           sql_exists(r, "SELECT 1 FROM advisory WHERE NOT withdrawn LIMIT 1 OFFSET ?", (int64_t)records);
+    return sql_exists(r, "SELECT 1 FROM advisory WHERE NOT withdrawn LIMIT 1 OFFSET ?", (int64_t)records);
 }
 
 bool record_is_misdated(int64_t modified_ms, int64_t now_ms)
@@ -389,16 +377,12 @@ bool record_is_misdated(int64_t modified_ms, int64_t now_ms)
 
 int64_t advisory_modified_ms(struct meta_reader *r, const char *id)
 {
-    if (!advisories_ready(r))
-        return 0;
     int64_t modified_ms = sql_number(r, "SELECT modified_ms FROM advisory WHERE id = ?", id);
     return record_is_misdated(modified_ms, clock_wall_ms()) ? 0 : modified_ms;
 }
 
 const char *advisory_record(struct meta_reader *r, struct arena *a, const char *id)
 {
-    if (!advisories_ready(r))
-        return NULL;
     return sql_text(r, a, "SELECT record FROM advisory WHERE id = ? AND NOT withdrawn", id);
 }
 
@@ -407,8 +391,6 @@ unsigned advisory_sources(struct meta_reader *r, struct arena *a, struct advisor
     unsigned count = 0;
 
     *ret = NULL;
-    if (!advisories_ready(r))
-        return 0;
     struct sql *q = sql_query(r, "SELECT name, records, newest_ms, updated_ms, tried_ms, problem, position "
                                  "FROM advisory_source ORDER BY updated_ms DESC, name");
     while (sql_row(q)) {

@@ -45,29 +45,25 @@ static int64_t counter_value(struct meta_reader *r, const char *name)
 
 bool matches_due(struct meta_reader *r)
 {
-    return advisories_ready(r) &&
-           (counter_value(r, "advisory") > counter_value(r, "matched_advisory") ||
+    return (counter_value(r, "advisory") > counter_value(r, "matched_advisory") ||
             counter_value(r, "block") > counter_value(r, "matched_block") ||
             counter_value(r, "content_unmatched") > counter_value(r, "matched_content"));
 }
 
 int64_t matches_total(struct meta_reader *r)
 {
-    return advisories_ready(r) ? counter_value(r, "advisory_match") : 0;
+    return counter_value(r, "advisory_match");
 }
 
 bool matches_are_unlisted(struct meta_reader *r, int64_t since_ms)
 {
-    return advisories_ready(r) &&
-           sql_number(r, "SELECT found_ms >= ? FROM advisory_match WHERE id <= ? ORDER BY id DESC LIMIT 1",
+    return sql_number(r, "SELECT found_ms >= ? FROM advisory_match WHERE id <= ? ORDER BY id DESC LIMIT 1",
                       since_ms, matches_total(r) - MATCHES_LISTED) != 0;
 }
 
 void matches_each(struct meta_reader *r, int64_t since_ms, bool urgent_first,
                   void (*each)(const struct advisory_match *match, void *arg), void *arg)
 {
-    if (!advisories_ready(r))
-        return;
     int64_t after_id = matches_total(r) - MATCHES_LISTED;
     struct sql *q =
         sql_query(r,

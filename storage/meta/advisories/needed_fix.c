@@ -9,13 +9,7 @@
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
 
-enum { FIXES_SCHEMA = 78 };
 enum { NAMES_MAX = 20 }; /* of advisories and of versions, for one fix */
-
-bool fixes_ready(struct meta_reader *r)
-{
-    return meta_reader_schema(r) >= FIXES_SCHEMA;
-}
 
 json_t *fixable_keys(struct meta_reader *r, struct arena *a, const struct advisory_rule *proxy)
 {
@@ -97,8 +91,6 @@ unsigned fixes_marked(struct meta_reader *r, struct arena *a, struct marked_fix 
     unsigned count = 0;
 
     *ret = NULL;
-    if (!fixes_ready(r))
-        return 0;
     struct sql *q = sql_query(r,
                               "SELECT r.name, b.key, b.version FROM cooldown_block b "
                               "CROSS JOIN repository r ON r.id = b.repo_id "

@@ -6,25 +6,17 @@
 
 void relations_add(struct txn *t, int64_t revision)
 {
-    if (txn_has(t, "advisory_relation"))
-        check(sql_run(t,
-                      "INSERT OR IGNORE INTO advisory_relation SELECT advisory.id, upper(j.value) "
-                      "FROM advisory, json_each('[\"$.related\", \"$.upstream\"]') m, "
-                      "json_each(iif(json_valid(record), record, NULL), m.value) j WHERE revision = ?",
-                      revision) == OK);
+    check(sql_run(t,
+                  "INSERT OR IGNORE INTO advisory_relation SELECT advisory.id, upper(j.value) "
+                  "FROM advisory, json_each('[\"$.related\", \"$.upstream\"]') m, "
+                  "json_each(iif(json_valid(record), record, NULL), m.value) j WHERE revision = ?",
+                  revision) == OK);
 }
 
 void relations_remove(struct txn *t, int64_t revision)
 {
-    if (txn_has(t, "advisory_relation"))
-        check(sql_run(t,
-                      "DELETE FROM advisory_relation WHERE id = (SELECT id FROM advisory WHERE revision = ?)",
-                      revision) == OK);
-}
-
-bool advisory_relations_ready(struct meta_reader *r)
-{
-    return reader_has(r, "advisory_relation");
+    check(sql_run(t, "DELETE FROM advisory_relation WHERE id = (SELECT id FROM advisory WHERE revision = ?)",
+                  revision) == OK);
 }
 
 static void keys_add(struct sql *q, const char *id, json_t *set)
@@ -37,8 +29,6 @@ static void keys_add(struct sql *q, const char *id, json_t *set)
 
 void advisory_related_ids(struct meta_reader *r, const char *id, json_t *set)
 {
-    if (!advisory_relations_ready(r))
-        return;
     struct sql *q = sql_read(
         r, WITH_ALIAS_SET
         "SELECT id FROM (SELECT l.id FROM alias_set s "
@@ -50,8 +40,6 @@ void advisory_related_ids(struct meta_reader *r, const char *id, json_t *set)
 
 void advisory_left_out(struct meta_reader *r, const char *id, json_t *set)
 {
-    if (!advisories_ready(r))
-        return;
     struct sql *q =
         sql_read(r, WITH_ALIAS_SET
                  "SELECT j.value FROM alias_set s CROSS JOIN advisory v ON v.id = s.id, "

@@ -11,8 +11,6 @@ json_t *reported_keys(struct meta_reader *r, struct arena *a, const char *type, 
 {
     json_t *keys = json_in(a, json_object());
 
-    if (!advisories_ready(r))
-        return keys;
     struct sql *q = sql_query(r,
                               "SELECT DISTINCT key FROM advisory_package WHERE family = ?1 UNION ALL "
                               "SELECT key FROM block WHERE kind = ?1 AND instr(created_by, ':') LIMIT ?2",

@@ -11,8 +11,6 @@ struct absence absence_get(struct meta_reader *r, int64_t repo_id, int64_t remot
 {
     struct absence absence = { .status = ABSENCE_NONE };
 
-    if (!reader_has(r, "absence"))
-        return absence;
     struct sql *q = sql_query(r,
                               "SELECT status, checked_ms, purge_serial <> " PURGE_SERIAL
                               " OR checked_ms <= (SELECT max(updated_ms) FROM repository) "
@@ -28,8 +26,6 @@ struct absence absence_get(struct meta_reader *r, int64_t repo_id, int64_t remot
 
 bool remotes_answer_404(struct meta_reader *r, int64_t repo_id, int64_t remotes)
 {
-    if (!reader_has(r, "absence"))
-        return false;
     return sql_exists(r, "SELECT 1 FROM absence_summary WHERE repo_id = ? AND remotes_with_404 = ?", repo_id,
                       remotes);
 }
@@ -53,8 +49,6 @@ static void summary_count(struct txn *t, int64_t repo_id, const char *path, int6
 
 void absence_delete(struct txn *t, int64_t repo_id, const char *path)
 {
-    if (!txn_has(t, "absence"))
-        return;
     summary_count(t, repo_id, path, -1);
     check(sql_run(t, "DELETE FROM absence WHERE repo_id = ? AND path = ?", repo_id, path) == OK);
 }
@@ -72,8 +66,6 @@ static bool first_delete(struct txn *t, int64_t repo_id, struct sql *q)
 
 bool absences_purge(struct txn *t, int64_t repo_id, const char *first, const char *end)
 {
-    if (!txn_has(t, "absence"))
-        return false;
     for (;;) {
         struct sql *q = sql_query(t, "SELECT path FROM absence WHERE repo_id = ? AND path >= ? AND path < ?",
                                   repo_id, first, end);

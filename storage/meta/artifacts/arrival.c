@@ -313,7 +313,7 @@ void arrivals_settle(struct txn *t, const char *op, const json_t *args, const js
     json_t *value;
     size_t i;
 
-    if ((!t->arrivals && !finishes) || !txn_has(t, "incomplete_release") || !repository_read(&s))
+    if ((!t->arrivals && !finishes) || !repository_read(&s))
         return;
     s.is_import = is_import(op, args);
     s.is_export = is_export(args);
@@ -327,8 +327,6 @@ void arrivals_settle(struct txn *t, const char *op, const json_t *args, const js
 
 static bool has_incomplete_releases(struct txn *t, int64_t repo_id)
 {
-    if (!txn_has(t, "incomplete_release"))
-        return false;
     return sql_exists(t, "SELECT 1 FROM incomplete_release WHERE repo_id = ?", repo_id);
 }
 

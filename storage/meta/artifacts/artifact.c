@@ -10,8 +10,8 @@
 
 /* --- reading --- */
 
-#define ARTIFACT(time)                                                                                       \
-    "SELECT b.size, a.created_ms, " time ", a.content_type, a.owner, b.store, b.key, "                       \
+#define ARTIFACT                                                                                             \
+    "SELECT b.size, a.created_ms, " SHOWN_TIME ", a.content_type, a.owner, b.store, b.key, "                 \
     "b.sha256, b.sha1, b.md5, b.sha512, a.name, a.version, a.doc IS NULL "                                   \
     "FROM artifact a JOIN blob b ON b.id = a.blob_id "                                                       \
     "WHERE a.repo_id = ? AND a.path = ?"
@@ -19,7 +19,7 @@
 enum err artifact_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                       struct artifact_row *ret)
 {
-    struct sql *q = SQL_READ_DATED(r, ARTIFACT);
+    struct sql *q = sql_read(r, ARTIFACT);
     bool found;
 
     sql_bind(q, "is", repo_id, path);
@@ -44,12 +44,6 @@ enum err artifact_get(struct meta_reader *r, struct arena *a, int64_t repo_id, c
     "SELECT r.name, a.path FROM blob b JOIN artifact a ON a.blob_id = b.id "                                 \
     "JOIN repository r ON r.id = a.repo_id WHERE b.store = ? AND b." digest " = ? LIMIT ?"
 
-/* Without this index (older schema), SQLite would have to read all blobs. */
-static bool has_sha512_index(struct meta_reader *r)
-{
-    return reader_has(r, "blob_by_sha512");
-}
-
 unsigned artifact_places(struct meta_reader *r, struct arena *a, const char *store,
                          const struct digest_values *d, unsigned limit, struct artifact_place *ret)
 {
@@ -57,8 +51,6 @@ unsigned artifact_places(struct meta_reader *r, struct arena *a, const char *sto
     unsigned n = 0;
     struct sql *q;
 
-    if (longer && !has_sha512_index(r))
-        return 0;
     q = sql_read(r, longer ? PLACES("sha512") : PLACES("sha256"));
     sql_bind(q, "sbi", store, longer ? (const void *)d->sha512 : (const void *)d->sha256,
              longer ? sizeof d->sha512 : sizeof d->sha256, (int64_t)limit);
@@ -95,8 +87,8 @@ struct children {
     bool more;
 };
 
-#define CHILDREN(time)                                                                                       \
-    "SELECT path, size, " time ", doc IS NULL FROM artifact a "                                              \
+#define CHILDREN                                                                                             \
+    "SELECT path, size, " SHOWN_TIME ", doc IS NULL FROM artifact a "                                        \
     "WHERE repo_id = ?1 AND path >= ?2 "                                                                     \
     "AND path < coalesce(?3, x'ff') ORDER BY path"
 
@@ -105,7 +97,7 @@ struct children {
  * sorts after every text: with an OR, SQLite would scan to the end of the repository. */
 static const char *children_run(struct children *c, const char *from, const char *to)
 {
-    struct sql *q = SQL_READ_DATED(c->reader, CHILDREN);
+    struct sql *q = sql_read(c->reader, CHILDREN);
     const char *next = NULL;
 
     sql_bind(q, "iss", c->repo_id, from, to);

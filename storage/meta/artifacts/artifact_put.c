@@ -246,9 +246,9 @@ static void row_write(struct txn *t, struct put *p, const struct current *c, int
                       "iisisssis", blob, p->size, p->content_type, modified, p->owner, name, version,
                       p->repo_id, p->path));
         store_count_file(t, p->repo_id, p->path, 1);
-        if (!p->hidden) /* older schemas lack the column */
-            (void)sql_do(t, "UPDATE artifact SET replaced_serial = ? WHERE repo_id = ? AND path = ?", "iis",
-                         counter_next(t, "artifact_doc"), p->repo_id, p->path);
+        if (!p->hidden)
+            check(sql_do(t, "UPDATE artifact SET replaced_serial = ? WHERE repo_id = ? AND path = ?", "iis",
+                         counter_next(t, "artifact_doc"), p->repo_id, p->path) == OK);
         return;
     }
     check(!sql_do(t,
@@ -574,10 +574,10 @@ static void row_renew(struct txn *t, const struct put *p)
     const struct written_file file = { .repo_id = p->repo_id, .path = p->path, .name = "", .version = "" };
 
     if (write_policy_refuses(t, &file, &(struct why){ "" }) == OK)
-        (void)sql_do(t, /* older schemas lack the serial */
+        check(sql_do(t,
                      "UPDATE artifact SET modified_ms = max(modified_ms + 1, ?1), replaced_serial = ?2, "
                      "origin_ms = iif(origin IS NULL, NULL, ?1) WHERE repo_id = ?3 AND path = ?4",
-                     "iiis", txn_date(t), counter_next(t, "artifact_doc"), p->repo_id, p->path);
+                     "iiis", txn_date(t), counter_next(t, "artifact_doc"), p->repo_id, p->path) == OK);
 }
 
 static enum err item_expect(struct txn *t, const json_t *item, const struct put *p, struct why *why)

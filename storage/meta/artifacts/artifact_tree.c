@@ -138,8 +138,7 @@ enum err op_artifact_delete_tree(struct txn *t, const json_t *args, json_t **ret
     if (!more)
         more = bare_labels_delete(t, repo_id, path);
     stats_add(t, repo_id, -deleted, -bytes);
-    if (txn_has(t, "made_folder"))
-        check(op_folder_forget(t, args, NULL, why) == OK);
+    check(op_folder_forget(t, args, NULL, why) == OK);
     *ret_result = json_pack("{s:I, s:b}", "deleted", (json_int_t)deleted, "more", more);
     return OK;
 }

@@ -17,8 +17,6 @@ bool image_has_only_attachments(struct meta_reader *r, int64_t repo_id, const ch
 {
     bool is_marked = false;
 
-    if (!reader_has(r, "attachment"))
-        return false;
     struct sql *q = sql_query(r,
                               MARKS_IN("_tags", "is_attachment") " UNION ALL " MARKS_IN(
                                   "_manifests", "is_attachment OR " IS_UPSTREAMS),
@@ -34,21 +32,20 @@ bool image_has_only_attachments(struct meta_reader *r, int64_t repo_id, const ch
 
 void attachment_mark(struct txn *t, int64_t repo_id, const char *path, bool is_attachment)
 {
-    if (txn_has(t, "attachment"))
-        check(sql_run(t,
-                      "UPDATE artifact SET is_attachment = nullif(?3, 0) "
-                      "WHERE repo_id = ?1 AND path = ?2 AND is_attachment IS NOT nullif(?3, 0)",
-                      repo_id, path, is_attachment) == OK);
+    check(sql_run(t,
+                  "UPDATE artifact SET is_attachment = nullif(?3, 0) "
+                  "WHERE repo_id = ?1 AND path = ?2 AND is_attachment IS NOT nullif(?3, 0)",
+                  repo_id, path, is_attachment) == OK);
 }
 
 #define MARK_OF_FILE "SELECT 1 FROM attachment WHERE repo_id = ? AND path = ?"
 
 bool file_is_attachment(struct meta_reader *r, int64_t repo_id, const char *path)
 {
-    return reader_has(r, "attachment") && sql_exists(r, MARK_OF_FILE, repo_id, path);
+    return sql_exists(r, MARK_OF_FILE, repo_id, path);
 }
 
 bool attachment_is_marked(struct txn *t, int64_t repo_id, const char *path)
 {
-    return txn_has(t, "attachment") && sql_exists(t, MARK_OF_FILE, repo_id, path);
+    return sql_exists(t, MARK_OF_FILE, repo_id, path);
 }

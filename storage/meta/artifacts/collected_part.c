@@ -9,8 +9,6 @@
 /* Each new row removes up to two expired ones, so the table needs no sweep. */
 void collected_part_add(struct txn *t, int64_t repo_id, const char *path)
 {
-    if (!txn_has(t, "collected_part"))
-        return;
     check(sql_run(t,
                   "INSERT INTO collected_part (repo_id, path, collected_ms) VALUES (?1, ?2, ?3) "
                   "ON CONFLICT DO UPDATE SET collected_ms = ?3",
@@ -25,8 +23,6 @@ bool part_was_collected(struct meta_reader *r, int64_t repo_id, const char *path
 {
     int64_t since_ms = time_settled(r) - DAY_MS;
 
-    if (!reader_has(r, "collected_part"))
-        return false;
     return sql_exists(r, "SELECT 1 FROM collected_part WHERE repo_id = ? AND path = ? AND collected_ms >= ?",
                       repo_id, path, since_ms);
 }

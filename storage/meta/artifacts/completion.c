@@ -42,9 +42,8 @@ static bool lacks_file(struct meta_reader *r, int64_t repo_id, const char *path)
 
 static bool upload_is_open(struct meta_reader *r, int64_t repo_id, const char *prefix)
 {
-    return prefix && reader_has(r, "incomplete_release") &&
-           sql_exists(r, "SELECT 1 FROM incomplete_release WHERE repo_id = ? AND prefix = ?", repo_id,
-                      prefix);
+    return prefix && sql_exists(r, "SELECT 1 FROM incomplete_release WHERE repo_id = ? AND prefix = ?",
+                                repo_id, prefix);
 }
 
 bool release_is_complete(struct meta_reader *r, int64_t repo_id, const char *type, const char *path)
@@ -77,8 +76,7 @@ bool folder_has_complete_release(struct meta_reader *r, int64_t repo_id, const c
 
 bool folder_has_open_uploads(struct meta_reader *r, int64_t repo_id, const char *folder)
 {
-    return reader_has(r, "incomplete_release") &&
-           sql_exists(r,
+    return sql_exists(r,
                       "SELECT 1 FROM incomplete_release WHERE repo_id = ?1 "
                       "AND prefix >= ?2 || '/' AND prefix < ?2 || '0'",
                       repo_id, folder);
@@ -98,8 +96,6 @@ unsigned incomplete_releases(struct meta_reader *r, struct arena *a, int64_t rep
 {
     unsigned count = 0;
 
-    if (!reader_has(r, "incomplete_release"))
-        return 0;
     struct sql *q = sql_query(r,
                               "SELECT prefix, version, parts FROM incomplete_release WHERE repo_id = ?1 "
                               "AND prefix > ?2 || '/' AND prefix < ?2 || '0' "

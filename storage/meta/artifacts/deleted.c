@@ -106,8 +106,6 @@ int64_t deleted_last_of_commit(struct meta_reader *r, const struct deleted_row *
 
 int64_t deleted_deletion_id(struct meta_reader *r, int64_t id)
 {
-    if (!reader_has(r, DELETION_SCHEMA))
-        return 0;
     return sql_number(r, "SELECT deletion_id FROM deleted_artifact WHERE id = ?", id);
 }
 
@@ -117,8 +115,6 @@ enum err deleted_chosen(struct meta_reader *r, struct arena *a, int64_t repo_id,
 {
     int64_t last_id = choice.deleted_id ? choice.deleted_id : INT64_MAX;
 
-    if (!reader_has(r, DELETION_SCHEMA))
-        return deleted_before(r, a, repo_id, path, choice.deleted_id ? last_id + 1 : last_id, ret);
     struct sql *q = sql_query(r,
                               COLUMNS "FROM deleted_artifact d CROSS JOIN blob b ON b.id = d.blob_id "
                                       "LEFT JOIN deletion e ON e.id = d.deletion_id "
@@ -132,8 +128,6 @@ enum err deleted_chosen(struct meta_reader *r, struct arena *a, int64_t repo_id,
 
 bool deleted_serves_pushes(struct meta_reader *r, int64_t repo_id, const char *path)
 {
-    if (!reader_has(r, DELETION_SCHEMA))
-        return sql_exists(r, "SELECT 1 FROM deleted_artifact WHERE repo_id = ? AND path = ?", repo_id, path);
     return sql_exists(r,
                       "SELECT 1 FROM deleted_artifact d CROSS JOIN repository r ON r.id = d.repo_id "
                       "WHERE repo_id = ? AND path = ? AND (claimed_until_ms IS NULL OR claimed_until_ms > ? "
@@ -174,8 +168,6 @@ unsigned deleted_list(struct meta_reader *r, struct arena *a, int64_t repo_id, c
     struct path_range below = paths_below(a, path);
     struct sql *q;
 
-    if (!reader_has(r, "deleted_artifact"))
-        return 0;
     q = sql_read(r, COLUMNS
                  "FROM (SELECT max(id) AS last FROM deleted_artifact WHERE repo_id = ?1 AND id <= ?2 "
                  "AND (path = ?3 OR (path >= ?4 AND path < ?5)) AND " KEPT_FOR_USERS " GROUP BY path) "
@@ -193,8 +185,6 @@ struct deleted_sum deleted_add_up(struct meta_reader *r, struct arena *a, int64_
     struct path_range below = paths_below(a, path);
     struct deleted_sum sum = { 0 };
 
-    if (!reader_has(r, "deleted_artifact"))
-        return sum;
     const char *type = sql_text(r, a, "SELECT type FROM repository WHERE id = ?", repo_id);
     struct sql *q = sql_query(
         r,
@@ -211,8 +201,7 @@ struct deleted_sum deleted_add_up(struct meta_reader *r, struct arena *a, int64_
 
 bool deleted_holds(struct txn *t, const char *key, const char *store)
 {
-    return txn_has(t, "deleted_artifact") &&
-           sql_exists(t,
+    return sql_exists(t,
                       "SELECT 1 FROM blob b JOIN deleted_artifact d ON d.blob_id = b.id "
                       "WHERE b.key = ? AND b.store = ? LIMIT 1",
                       key, store);

@@ -21,7 +21,6 @@
 #include "storage/meta/internal.h"
 #include "storage/meta/ops.h"
 
-/* The default period begins with the records, because the nodes of earlier releases do not expect it. */
 struct keeping *keeping_of(struct txn *t, int64_t repo_id)
 {
     if (t->keeping && t->keeping->repo_id == repo_id)
@@ -33,10 +32,9 @@ struct keeping *keeping_of(struct txn *t, int64_t repo_id)
                               "AND NOT " IS_BUILD_CACHE("r"),
                               repo_id);
     *keeping = (struct keeping){ .repo_id = repo_id };
-    if (sql_row(q) && txn_has(t, "deleted_artifact")) {
+    if (sql_row(q)) {
         keeping->type = sql_str(q, 0, txn_arena(t));
-        if (!sql_null(q, 1) || txn_has(t, DELETION_SCHEMA))
-            keeping->period_ms = keeping_period_ms(sql_str(q, 1, NULL));
+        keeping->period_ms = keeping_period_ms(sql_str(q, 1, NULL));
     }
     sql_end(q);
     return keeping;
@@ -67,11 +65,13 @@ static bool file_read(struct txn *t, const struct keeping *keeping, const char *
     return found;
 }
 
-#define INSERT_COPY(columns, values)                                                                         \
+#define INSERT_COPY                                                                                          \
     "INSERT INTO deleted_artifact (id, repo_id, path, blob_id, size, content_type, created_ms, owner, "      \
-    "name, version, hidden, deleted_ms, until_ms" columns ") SELECT ?3, repo_id, path, blob_id, size, "      \
-    "content_type, created_ms, owner, name, version, (doc IS NULL) | ?4, ?5, ?6" values                      \
-    " FROM artifact WHERE repo_id = ?1 AND path = ?2"
+    "name, version, hidden, deleted_ms, until_ms, deletion_id, claimed_until_ms, serial, origin, "           \
+    "origin_ms, is_attachment, yanked) SELECT ?3, repo_id, path, blob_id, size, content_type, "              \
+    "created_ms, owner, name, version, (doc IS NULL) | ?4, ?5, ?6, nullif(?7, 0), ?8, "                      \
+    "ifnull(replaced_serial, doc), origin, origin_ms, is_attachment, yanked "                                \
+    "FROM artifact WHERE repo_id = ?1 AND path = ?2"
 
 /* A file that only a push needs belongs to no deletion. */
 static void copy_insert(struct txn *t, struct keeping *keeping, const struct file_removal *removal,
@@ -81,29 +81,19 @@ static void copy_insert(struct txn *t, struct keeping *keeping, const struct fil
     int64_t until_ms = keeping->period_ms ? date_ms + keeping->period_ms : claimed_until_ms;
     int64_t flags = keeping->period_ms ? 0 : DELETED_FOR_PUSH, deletion_id = 0;
 
-    if (!txn_has(t, DELETION_SCHEMA)) {
-        check(sql_run(t, INSERT_COPY("", ""), keeping->repo_id, file->path, file->id, flags, date_ms,
-                      until_ms > claimed_until_ms ? until_ms : claimed_until_ms) == OK);
-        return;
-    }
     if (keeping->period_ms) {
         deletion_id =
             deletion_for(t, keeping, file->role == DELETION_VISIBLE ? file->path : NULL, removal->cause);
         deletion_file_add(t, deletion_id, keeping->type, file);
     }
-    check(sql_run(
-              t,
-              INSERT_COPY(", deletion_id, claimed_until_ms, serial, origin, origin_ms, is_attachment, yanked",
-                          ", nullif(?7, 0), ?8, ifnull(replaced_serial, doc), origin, origin_ms, "
-                          "is_attachment, yanked"),
-              keeping->repo_id, file->path, file->id, flags, date_ms, until_ms, deletion_id,
-              claimed_until_ms) == OK);
+    check(sql_run(t, INSERT_COPY, keeping->repo_id, file->path, file->id, flags, date_ms, until_ms,
+                  deletion_id, claimed_until_ms) == OK);
 }
 
 /* Before there were records, only a mark told when the deletion of an image began (deleted_tags.c). */
 static bool is_spent_mark(struct txn *t, const char *path)
 {
-    return strncmp(path, RETENTION_MARKS, strlen(RETENTION_MARKS)) == 0 && txn_has(t, DELETION_SCHEMA);
+    return strncmp(path, RETENTION_MARKS, strlen(RETENTION_MARKS)) == 0;
 }
 
 bool deleted_keep(struct txn *t, const struct file_removal *removal)
@@ -167,8 +157,7 @@ void deleted_documents(struct txn *t, int64_t repo_id, const json_t *items)
     struct file_removal removal = { .repo_id = repo_id,
                                     .keeps_hidden = true,
                                     .cause = json_object_get(first, "cause") };
-    if (txn_has(t, DELETION_SCHEMA)) /* The documents must get the record that the files will get. */
-        deletion_for(t, keeping, arg_text(first, "path"), removal.cause);
+    deletion_for(t, keeping, arg_text(first, "path"), removal.cause);
     json_array_foreach ((json_t *)items, i, item) {
         if (!item_is(t, keeping, item, "put", DELETION_INDEX) &&
             !item_is(t, keeping, item, "delete", DELETION_INDEX))
@@ -212,11 +201,8 @@ int64_t deleted_drop(struct txn *t, int64_t id, enum deletion_file_state state)
     return freed_bytes;
 }
 
-/* The nodes of earlier releases still read the copy after the restore, so an older schema keeps it. */
 void deleted_restored(struct txn *t, const struct deleted_row *copy)
 {
-    if (!txn_has(t, DELETION_SCHEMA))
-        return;
     check(
         sql_run(t,
                 "UPDATE artifact SET replaced_serial = d.serial, origin = d.origin, origin_ms = d.origin_ms, "

@@ -28,8 +28,7 @@ struct purged {
 
 bool deleted_is_index(struct txn *t, int64_t file_id)
 {
-    return txn_has(t, DELETION_SCHEMA) &&
-           sql_exists(t,
+    return sql_exists(t,
                       "SELECT 1 FROM deleted_artifact f CROSS JOIN deletion_file e "
                       "ON e.deletion_id = f.deletion_id AND e.file_id = f.id WHERE f.id = ? AND role = ?",
                       file_id, (int64_t)DELETION_INDEX);
@@ -114,12 +113,9 @@ static void record_remove(struct txn *t, int64_t id)
 
 bool deleted_sweep_due(struct meta_reader *r, int64_t now_ms)
 {
-    if (!reader_has(r, "deleted_artifact"))
-        return false;
     if (sql_exists(r, EXPIRED_FILE, now_ms) || properties_sweep_due(r))
         return true;
-    return reader_has(r, DELETION_SCHEMA) &&
-           (sql_exists(r, ENDED_DELETION, now_ms) || sql_exists(r, EXPIRED_REPOSITORY, now_ms) ||
+    return (sql_exists(r, ENDED_DELETION, now_ms) || sql_exists(r, EXPIRED_REPOSITORY, now_ms) ||
             sql_exists(r, "SELECT 1 FROM deleted_review"));
 }
 
@@ -152,7 +148,7 @@ static bool expired_file_end(struct txn *t)
 {
     int64_t file_id = sql_number(t, EXPIRED_FILE, txn_settled(t)), deletion_id = 0;
 
-    if (file_id && txn_has(t, DELETION_SCHEMA))
+    if (file_id)
         deletion_id = sql_number(t, "SELECT deletion_id FROM deleted_artifact WHERE id = ?", file_id);
     if (deletion_id)
         deletion_end(t, deletion_id, DELETION_EXPIRED);
@@ -163,14 +159,14 @@ static bool expired_file_end(struct txn *t)
 
 static bool sweep_one(struct txn *t)
 {
-    if (txn_has(t, DELETION_SCHEMA) && (ended_deletion_sweep(t) || expired_repository_end(t)))
+    if ((ended_deletion_sweep(t) || expired_repository_end(t)))
         return true;
     return expired_file_end(t);
 }
 
 enum err op_deleted_sweep(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    bool more = txn_has(t, DELETION_SCHEMA) && deleted_reviews_run(t);
+    bool more = deleted_reviews_run(t);
 
     while (!more && sweep_one(t))
         more = txn_spent(t);

@@ -17,8 +17,6 @@ struct review {
 
 static void review_order(struct txn *t, int64_t repo_id, const char *owner)
 {
-    if (!txn_has(t, DELETION_SCHEMA))
-        return;
     int64_t last_id = sql_number(t, "SELECT max(id) FROM deleted_artifact");
     if (last_id)
         check(sql_run(t, "INSERT INTO deleted_review VALUES (?, nullif(?, 0), ?, 0, ?)",

@@ -8,7 +8,6 @@
 #include "pantera/meta/artifacts/deletion.h"
 #include "storage/meta/sql.h"
 
-#define DELETION_SCHEMA "deletion" /* for txn_has and reader_has */
 /* A condition on a row of `repository` or `deleted_repository`. */
 #define KEEPS_BY_DEFAULT(row) "(" row ".config ->> '$.repo.keep_deleted' IS NULL)"
 

@@ -45,8 +45,6 @@ static void deletion_read(struct sql *q, struct arena *a, struct deletion *ret)
 
 enum err deletion_get(struct meta_reader *r, struct arena *a, int64_t id, struct deletion *ret)
 {
-    if (!reader_has(r, DELETION_SCHEMA))
-        return ERR_NOT_FOUND;
     struct sql *q = sql_query(r, SELECT_DELETIONS("") "d.id = ?", id);
     bool found = sql_row(q);
     if (found)
@@ -69,8 +67,6 @@ unsigned deletion_list(struct meta_reader *r, struct arena *a, const struct dele
 {
     unsigned count = 0;
 
-    if (!reader_has(r, DELETION_SCHEMA))
-        return 0;
     struct sql *q = sql_query(r, list_statement(query), query->repo_id, query->request_id, query->before_id,
                               query->limit);
     while (sql_row(q))
@@ -84,8 +80,6 @@ unsigned deleted_repositories_named(struct meta_reader *r, struct arena *a, cons
 {
     unsigned count = 0;
 
-    if (!reader_has(r, DELETION_SCHEMA))
-        return 0;
     struct sql *q = sql_query(r,
                               SELECT_DELETIONS("") "d.id IN (SELECT deletion_id FROM deleted_repository) "
                                                    "AND d.repository = ? ORDER BY d.id DESC LIMIT ?",

@@ -49,16 +49,9 @@ static bool revision_read(struct sql *q, int64_t repo_id, const char *path, unsi
 
 /* --- reading --- */
 
-bool document_tails_available(struct meta_reader *r)
-{
-    return reader_has(r, "document_tail");
-}
-
 enum err document_tail_end(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                            struct tail_end *ret)
 {
-    if (!document_tails_available(r))
-        return ERR_NOT_FOUND;
     struct sql *q = sql_query(r, LAST_ROW("revision, room_bytes, room_entries, key, entry"), repo_id, path);
     bool found = sql_row(q) && sql_digest(q, 0, ret->revision, sizeof ret->revision);
     if (found) {
@@ -84,8 +77,7 @@ bool document_may_have_key(struct meta_reader *r, int64_t repo_id, const char *p
 
 bool document_revision(struct meta_reader *r, int64_t repo_id, const char *path, unsigned char ret[32])
 {
-    return document_tails_available(r) &&
-           revision_read(sql_read(r, LAST_ROW("position, revision")), repo_id, path, ret);
+    return revision_read(sql_read(r, LAST_ROW("position, revision")), repo_id, path, ret);
 }
 
 /* Ends `q`. */
@@ -99,8 +91,6 @@ static void entries_read(struct sql *q, struct buf *ret)
 
 void document_tail_read(struct meta_reader *r, int64_t repo_id, const char *path, struct buf *ret)
 {
-    if (!document_tails_available(r))
-        return;
     struct sql *q = sql_query(r,
                               "SELECT entry FROM document_tail WHERE repo_id = ? AND path = ? "
                               "AND position > 0 ORDER BY position",
@@ -110,16 +100,12 @@ void document_tail_read(struct meta_reader *r, int64_t repo_id, const char *path
 
 void document_tail_read_kept(struct meta_reader *r, int64_t id, struct buf *ret)
 {
-    if (!document_tails_available(r))
-        return;
     struct sql *q = sql_query(r, "SELECT tail FROM deleted_artifact WHERE id = ?", id);
     entries_read(q, ret);
 }
 
 bool document_has_tail(struct meta_reader *r, int64_t repo_id, const char *path)
 {
-    if (!document_tails_available(r))
-        return false;
     return sql_exists(r, LAST_ROW("1"), repo_id, path);
 }
 
@@ -132,8 +118,6 @@ bool document_additions_read(struct meta_reader *r, int64_t repo_id, const char 
     bool are_new = true;
     struct arena a;
 
-    if (!document_tails_available(r))
-        return false;
     struct sql *q =
         sql_query(r,
                   "SELECT key, entry, revision FROM document_tail WHERE repo_id = ?1 AND path = ?2 "
@@ -159,24 +143,21 @@ bool document_additions_read(struct meta_reader *r, int64_t repo_id, const char 
 
 void document_revision_get(struct txn *t, int64_t repo_id, const char *path, unsigned char revision[32])
 {
-    if (txn_has(t, "document_tail"))
-        (void)revision_read(sql_txn(t, LAST_ROW("position, revision")), repo_id, path, revision);
+    (void)revision_read(sql_txn(t, LAST_ROW("position, revision")), repo_id, path, revision);
 }
 
 void document_tail_drop(struct txn *t, int64_t repo_id, const char *path)
 {
-    if (txn_has(t, "document_tail"))
-        check(!sql_run(t, "DELETE FROM document_tail WHERE repo_id = ? AND path = ?", repo_id, path));
+    check(!sql_run(t, "DELETE FROM document_tail WHERE repo_id = ? AND path = ?", repo_id, path));
 }
 
 void document_tail_keep(struct txn *t, int64_t repo_id, const char *path, int64_t deleted_id)
 {
-    if (txn_has(t, "document_tail"))
-        check(!sql_run(t,
-                       "UPDATE deleted_artifact SET tail = (SELECT group_concat(entry, '') FROM "
-                       "(SELECT entry FROM document_tail WHERE repo_id = ? AND path = ? AND position > 0 "
-                       "ORDER BY position)) WHERE id = ?",
-                       repo_id, path, deleted_id));
+    check(!sql_run(t,
+                   "UPDATE deleted_artifact SET tail = (SELECT group_concat(entry, '') FROM "
+                   "(SELECT entry FROM document_tail WHERE repo_id = ? AND path = ? AND position > 0 "
+                   "ORDER BY position)) WHERE id = ?",
+                   repo_id, path, deleted_id));
 }
 
 enum err document_tail_open(struct txn *t, int64_t repo_id, const json_t *item, struct why *why)
@@ -184,8 +165,6 @@ enum err document_tail_open(struct txn *t, int64_t repo_id, const json_t *item, 
     const char *key = arg_text(item, "entry_key"), *entry = arg_text(item, "entry");
     const char *path = arg_text(item, "path"), *base_keys = arg_text(item, "base_keys");
 
-    if (!txn_has(t, "document_tail"))
-        return schema_too_old(why);
     if (!key || !entry || !base_keys)
         return fail(why, ERR_BAD_REQUEST, "artifact.commit: open_tail needs entry_key, entry and base_keys");
     return sql_run(t,
@@ -203,8 +182,6 @@ enum err document_tail_append(struct txn *t, int64_t repo_id, const json_t *item
     const char *path = arg_text(item, "path"), *expected_hex = arg_text(item, "if_sha256");
     unsigned char expected[32], revision[32];
 
-    if (!txn_has(t, "document_tail"))
-        return schema_too_old(why);
     if (!key || !entry || !expected_hex || strlen(expected_hex) != 64 ||
         !hex_decode(expected_hex, 64, expected))
         return fail(why, ERR_BAD_REQUEST, "artifact.commit: append needs entry_key, entry and if_sha256");

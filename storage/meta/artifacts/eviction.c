@@ -17,8 +17,6 @@ struct cache_size *cache_sizes(struct meta_reader *r, struct arena *a, unsigned 
     struct cache_size *list = NULL;
 
     *ret_count = 0;
-    if (!reader_has(r, EVICTION_SCHEMA))
-        return NULL;
     struct sql *q =
         sql_read(r, "SELECT r.id, r.name, s.bytes, json_extract(r.config, '$.repo.quota'), "
                     "EXISTS (SELECT 1 FROM read_only WHERE repo_id IN (0, r.id)), r.type LIKE '%-proxy' "
@@ -121,10 +119,8 @@ int64_t eviction_kept_count(struct meta_reader *r, const char *repo_ids, int64_t
 
 static void digests_keep(struct txn *t, int64_t repo_id, const char *path)
 {
-    if (txn_has(t, "evicted_file"))
-        check(
-            sql_run(
-                t,
+    check(
+        sql_run(t,
                 "INSERT OR REPLACE INTO evicted_file SELECT a.repo_id, a.path, a.name, a.version, b.sha256, "
                 "b.sha1, b.md5, b.sha512 FROM artifact a JOIN blob b ON b.id = a.blob_id "
                 "WHERE a.repo_id = ? AND a.path = ? AND a.doc IS NOT NULL AND a.version <> ''",
@@ -134,8 +130,7 @@ static void digests_keep(struct txn *t, int64_t repo_id, const char *path)
 /* The row of a download site's file lists the earlier contents that clients get during a cooldown. */
 static bool lists_editions(struct txn *t, int64_t repo_id, const char *path)
 {
-    return upstream_knows_sites(txn_reader(t)) &&
-           sql_exists(t,
+    return sql_exists(t,
                       "SELECT 1 FROM upstream WHERE repo_id = ? AND path = ? AND seen_ms > 0 AND "
                       "former_targets IS NOT NULL",
                       repo_id, path);

@@ -24,8 +24,6 @@ struct file_owner file_owner_get(struct meta_reader *r, int64_t group_id, const 
 {
     struct file_owner owner = { 0 };
 
-    if (!reader_has(r, "file_owner"))
-        return owner;
     struct sql *q = sql_query(r, SELECT_OWNERS "WHERE group_id = ? AND path = ?", group_id, path);
     if (sql_row(q))
         owner = owner_read(q);
@@ -36,8 +34,7 @@ struct file_owner file_owner_get(struct meta_reader *r, int64_t group_id, const 
 bool member_owns_release(struct meta_reader *r, int64_t group_id, int64_t member_id,
                          const struct owned_release *release)
 {
-    return reader_has(r, "file_owner") &&
-           sql_exists(r,
+    return sql_exists(r,
                       "SELECT 1 FROM file_owner " BY_VERSION "WHERE group_id = ?1 AND package = ?2 "
                       "AND version = ?3 AND member_id = ?4 AND path >= ?5 AND path < ?5 || char(1114111)",
                       group_id, release->package, release->version, member_id, release->path_prefix);
@@ -45,8 +42,7 @@ bool member_owns_release(struct meta_reader *r, int64_t group_id, int64_t member
 
 bool file_owners_exist(struct meta_reader *r, int64_t group_id)
 {
-    return reader_has(r, "file_owner") &&
-           sql_exists(r, "SELECT 1 FROM file_owner WHERE group_id = ?", group_id);
+    return sql_exists(r, "SELECT 1 FROM file_owner WHERE group_id = ?", group_id);
 }
 
 void file_owners_each(struct meta_reader *r, int64_t group_id, const char *package, file_owner_cb *each,
@@ -54,8 +50,6 @@ void file_owners_each(struct meta_reader *r, int64_t group_id, const char *packa
 {
     struct sql *q;
 
-    if (!reader_has(r, "file_owner"))
-        return;
     if (package)
         q = sql_query(r, SELECT_OWNERS BY_VERSION "WHERE group_id = ? AND package = ?", group_id, package);
     else
@@ -73,8 +67,6 @@ void file_owners_each(struct meta_reader *r, int64_t group_id, const char *packa
 /* A client gets a file before the proxy has stored it, so either the row or the copy can come first. */
 void file_owners_note_copy(struct txn *t, int64_t member_id, const char *path)
 {
-    if (!txn_has(t, "file_owner"))
-        return;
     check(
         sql_run(t,
                 "UPDATE file_owner AS o SET sha256 = b.sha256, sha1 = b.sha1, md5 = b.md5, sha512 = b.sha512 "

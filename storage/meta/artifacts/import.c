@@ -115,7 +115,7 @@ static enum err session_write(struct txn *t, const json_t *args, const json_t *s
                   (int64_t)json_is_true(json_object_get(session, "metadata_only")), type,
                   arg_text(session, "name"), arg_text(session, "version"), arg_text(args, "owner"),
                   arg_text(session, "by"), txn_date(t)));
-    if (json_object_get(session, "origin") && txn_has(t, ORIGIN_SCHEMA))
+    if (json_object_get(session, "origin"))
         check(!sql_do(t, "UPDATE import_session SET had_origin = 1 WHERE key = ?", "s", key));
     time_set(t, "UPDATE import_session SET artifact_created_ms = ? WHERE key = ?", session, "created_ms",
              key);

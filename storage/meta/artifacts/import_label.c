@@ -13,7 +13,6 @@
 #include "pantera/meta/search/search.h"
 #include "storage/meta/artifacts/objects.h"
 
-#define TABLE "import_label"
 #define LABEL_OF_PATH                                                                                        \
     "SELECT name, version, owner, created_ms, ifnull(released_ms, -1), size, metadata_only, "                \
     "sha256, sha1, md5, NULL FROM import_label WHERE repo_id = ? AND path = ?"
@@ -49,29 +48,20 @@ bool import_path_is_receipt(const char *path)
     return strncmp(path, IMPORT_RECEIPT_FOLDER, strlen(IMPORT_RECEIPT_FOLDER)) == 0;
 }
 
-bool import_labels_are_kept(struct meta_reader *r)
-{
-    return reader_has(r, TABLE);
-}
-
 enum err import_label_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                           struct import_label *ret)
 {
-    if (!import_labels_are_kept(r))
-        return ERR_NOT_FOUND;
     return label_read(sql_read(r, LABEL_OF_PATH), a, repo_id, path, ret);
 }
 
 static bool label_find(struct txn *t, int64_t repo_id, const char *path, struct import_label *ret)
 {
-    return txn_has(t, TABLE) && label_read(sql_txn(t, LABEL_OF_PATH), txn_arena(t), repo_id, path, ret) == OK;
+    return label_read(sql_txn(t, LABEL_OF_PATH), txn_arena(t), repo_id, path, ret) == OK;
 }
 
 const char *import_label_next_bare(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                                    bool tree, const char *after)
 {
-    if (!import_labels_are_kept(r))
-        return NULL;
     return sql_text(r, a, NEXT_BARE, repo_id, path, tree, after);
 }
 
@@ -145,8 +135,6 @@ bool import_label_write(struct txn *t, int64_t repo_id, const char *path, struct
     struct artifact_row file;
     int64_t doc = 0;
 
-    if (!txn_has(t, TABLE))
-        return true;
     label.metadata_only = !file_find(t, repo_id, path, &file);
     if (!label.metadata_only) {
         if (!label_describes(&label, &file))
@@ -202,8 +190,6 @@ void import_label_file_gone(struct txn *t, int64_t repo_id, const char *path)
 
 bool import_label_delete_bare(struct txn *t, int64_t repo_id, const char *path, bool tree)
 {
-    if (!txn_has(t, TABLE))
-        return false;
     const char *found = sql_text(t, txn_arena(t), NEXT_BARE, repo_id, path, tree, "");
     if (!found)
         return false;

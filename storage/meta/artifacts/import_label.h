@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How operations keep the labels of imports in step with the files. On an older schema, nothing happens. */
+/* How operations keep the labels of imports in step with the files. */
 #ifndef STORAGE_META_IMPORT_LABEL_H
 #define STORAGE_META_IMPORT_LABEL_H
 

@@ -71,7 +71,6 @@ enum err index_queue_add(struct txn *t, int64_t repo_id, const char *package, st
 static const char *packages_queue(struct txn *t, int64_t repo_id, const char *prefix, const char *suffix,
                                   const char *after)
 {
-    bool can_pause = txn_has(t, "index_queue_cursor");
     const char *paused_at = NULL;
     struct sql *q =
         sql_txn(t, "SELECT path, substr(path, length(?2) + 1, length(path) - length(?2) - length(?3)) "
@@ -81,7 +80,7 @@ static const char *packages_queue(struct txn *t, int64_t repo_id, const char *pr
     sql_bind(q, "isss", repo_id, prefix, suffix, after);
     while (!paused_at && sql_row(q)) {
         check(index_queue_add(t, repo_id, sql_str(q, 1, NULL), NULL) == OK);
-        if (can_pause && txn_spent(t))
+        if (txn_spent(t))
             paused_at = sql_str(q, 0, txn_arena(t));
     }
     sql_end(q);
@@ -100,7 +99,7 @@ static void queue_all_step(struct txn *t, int64_t repo_id, const char *prefix, c
                      "VALUES (?, ?, ?, ?)",
                      "isss", repo_id, prefix, suffix, paused_at) == OK);
     else
-        (void)sql_do(t, "DELETE FROM index_queue_cursor WHERE repo_id = ?", "i", repo_id); /* or no table */
+        check(sql_do(t, "DELETE FROM index_queue_cursor WHERE repo_id = ?", "i", repo_id) == OK);
 }
 
 void index_queue_add_all(struct txn *t, int64_t repo_id, const char *prefix, const char *suffix)
@@ -135,7 +134,7 @@ void index_queue_remove(struct txn *t, int64_t repo_id, const char *package, int
 
 bool index_queue_forget(struct txn *t, int64_t repo_id)
 {
-    (void)sql_do(t, "DELETE FROM index_queue_cursor WHERE repo_id = ?", "i", repo_id); /* or no table */
+    check(sql_do(t, "DELETE FROM index_queue_cursor WHERE repo_id = ?", "i", repo_id) == OK);
     return sql_repeat(t,
                       "DELETE FROM index_queue WHERE repo_id = ?1 AND package = "
                       "(SELECT package FROM index_queue WHERE repo_id = ?1)",

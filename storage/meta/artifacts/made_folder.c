@@ -17,8 +17,6 @@ json_t *made_folders(struct meta_reader *r, struct arena *a, int64_t repo_id, co
 {
     json_t *folders = json_in(a, json_object());
 
-    if (!reader_has(r, "made_folder"))
-        return folders;
     struct sql *q = sql_query(r,
                               "SELECT trim(path, '/'), made_ms FROM made_folder WHERE " AT_OR_BELOW
                               " AND made_ms > ?3 LIMIT 1000",

@@ -9,8 +9,6 @@
 #include "pantera/meta/repositories/image_type.h"
 #include "storage/meta/contents/internal.h"
 
-#define KINDS_SCHEMA "tag_change" /* came with the column manifest_kind */
-
 /* --- names --- */
 
 struct image_reference image_reference_at(struct arena *a, const char *path)
@@ -59,8 +57,8 @@ const char *image_name_to_path(struct arena *a, const char *name)
 #define MANIFEST_ROW                                                                                         \
     "repo_id = ?1 AND path = (SELECT iif(instr(a.path, '" TAGS "'), " MANIFEST_OF_TAG ", a.path) "           \
     "FROM artifact a WHERE a.repo_id = ?1 AND a.path = ?2)"
-#define SELECT_FACTS(kind)                                                                                   \
-    "SELECT " kind ", (SELECT count FROM download WHERE repo_id = ?1 AND path = m.path) "                    \
+#define SELECT_FACTS                                                                                         \
+    "SELECT manifest_kind, (SELECT count FROM download WHERE repo_id = ?1 AND path = m.path) "               \
     "FROM artifact m WHERE " MANIFEST_ROW
 
 struct manifest_facts manifest_facts_get(struct meta_reader *r, struct arena *a, int64_t repo_id,
@@ -68,8 +66,7 @@ struct manifest_facts manifest_facts_get(struct meta_reader *r, struct arena *a,
 {
     const char *path = image_reference_path(a, package, version);
     struct manifest_facts facts = { 0 };
-    struct sql *q = sql_query(
-        r, reader_has(r, KINDS_SCHEMA) ? SELECT_FACTS("manifest_kind") : SELECT_FACTS("NULL"), repo_id, path);
+    struct sql *q = sql_query(r, SELECT_FACTS, repo_id, path);
 
     if (sql_row(q))
         facts = (struct manifest_facts){ sql_null(q, 0) ? MANIFEST_IMAGE : sql_str(q, 0, a), sql_int(q, 1),
@@ -85,7 +82,7 @@ struct manifest_facts manifest_facts_get(struct meta_reader *r, struct arena *a,
 
 void manifest_kind_set(struct txn *t, int64_t repo_id, const char *path, const char *kind)
 {
-    if (kind && txn_has(t, KINDS_SCHEMA))
+    if (kind)
         check(sql_run(
                   t, "UPDATE artifact SET manifest_kind = ?3 WHERE manifest_kind IS NOT ?3 AND " MANIFEST_ROW,
                   repo_id, path, kind) == OK);
@@ -93,8 +90,6 @@ void manifest_kind_set(struct txn *t, int64_t repo_id, const char *path, const c
 
 const char *manifest_kind_get(struct txn *t, int64_t repo_id, const char *path)
 {
-    if (!txn_has(t, KINDS_SCHEMA))
-        return NULL;
     return sql_text(t, txn_arena(t), "SELECT manifest_kind FROM artifact WHERE " MANIFEST_ROW, repo_id, path);
 }
 

@@ -53,7 +53,6 @@ void store_count_deleted(struct txn *t, int64_t id, int64_t change);
 /* Call it after changing a file's created_ms, by which packages are sorted. */
 void package_date_changed(struct txn *t, int64_t repo_id, const char *path);
 bool package_usage_forget(struct txn *t, int64_t repo_id); /* True: more may be left. */
-bool stores_are_counted(struct txn *t);
 /* Returns a hosted repository with a file in the store that is live, or that its `keep_deleted` asks to keep;
  * or NULL. Until stores_are_counted, this can read all files of the store. */
 const char *store_needed_by(struct txn *t, const char *store);
@@ -76,12 +75,10 @@ bool path_duplicate(struct txn *t, int64_t repo_id, const char *from, const char
 enum err session_begin_end(struct txn *t, const char *id, struct why *why);
 void session_finish_end(struct txn *t, const char *id);
 bool session_in_store(struct txn *t, const char *store);
-/* For txn_has: the schema has the columns that eviction.c needs. */
 /* served.c. `served`: {scope, entry}, or NULL. */
 void served_entry_put(struct txn *t, int64_t repo_id, const char *path, const json_t *served);
 void served_entry_delete(struct txn *t, int64_t repo_id, const char *path);
 
-#define EVICTION_SCHEMA "upstream_kept"
 /* After a restart of `node`: deletes the fetch claims of its earlier starts. */
 void claims_drop(struct txn *t, int64_t node, const char *incarnation);
 /* For an operation that stores an import; `args` as in import.put. Call import_begin first;
@@ -120,8 +117,7 @@ void retired_add(struct txn *t, int64_t repo_id, const char *type, const char *p
 const char *retired_type(struct txn *t, int64_t repo_id); /* NULL: not hosted, nothing to remember */
 /* repo_key.c: deletes the signing keys of a repository. */
 void repo_keys_drop(struct txn *t, int64_t repo_id);
-/* index_queue.c: a package has changed (UNAVAILABLE during an upgrade); the indexes contain its
- * change `serial`. */
+/* index_queue.c: a package has changed; the indexes contain its change `serial`. */
 enum err index_queue_add(struct txn *t, int64_t repo_id, const char *package, struct why *why);
 void index_queue_add_all(struct txn *t, int64_t repo_id, const char *prefix, const char *suffix);
 void index_queue_remove(struct txn *t, int64_t repo_id, const char *package, int64_t serial);

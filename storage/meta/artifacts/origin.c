@@ -19,18 +19,16 @@
 
 const char *import_origin(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path)
 {
-    if (!reader_has(r, ORIGIN_SCHEMA))
-        return NULL;
     return sql_text(r, a, "SELECT nullif(origin, '') FROM artifact WHERE repo_id = ? AND path = ?", repo_id,
                     path);
 }
 
 bool import_is_undated(struct meta_reader *r, int64_t repo_id, const char *path)
 {
-    return reader_has(r, ORIGIN_SCHEMA) && sql_exists(r,
-                                                      "SELECT 1 FROM artifact WHERE repo_id = ? AND path = ? "
-                                                      "AND origin IS NOT NULL AND origin_ms IS NULL",
-                                                      repo_id, path);
+    return sql_exists(r,
+                      "SELECT 1 FROM artifact WHERE repo_id = ? AND path = ? "
+                      "AND origin IS NOT NULL AND origin_ms IS NULL",
+                      repo_id, path);
 }
 
 struct file_origin origin_parse(const json_t *args)
@@ -44,9 +42,9 @@ struct file_origin origin_parse(const json_t *args)
 
 bool origin_protects(struct txn *t, int64_t repo_id, const char *path, struct file_origin origin)
 {
-    if (!origin.from || origin.overwrite || !txn_has(t, ORIGIN_SCHEMA))
+    if (!origin.from || origin.overwrite)
         return false;
-    /* The commands of 0.3.0 send no origin, but their idempotency keys show what they wrote. */
+    /* The commands of 0.3.0 sent no origin, but their idempotency keys show what they wrote. */
     return sql_exists(t,
                       "SELECT 1 FROM artifact a JOIN blob b ON b.id = a.blob_id "
                       "WHERE a.repo_id = ?1 AND a.path = ?2 AND ifnull(a.origin, '') = '' AND NOT EXISTS ("
@@ -59,12 +57,11 @@ void origin_write(struct txn *t, int64_t repo_id, const char *path, struct file_
 {
     int64_t ms = origin.ms < txn_now(t) ? origin.ms : 0;
 
-    if (txn_has(t, ORIGIN_SCHEMA))
-        check(sql_run(t,
-                      "UPDATE artifact SET origin = ?1, origin_ms = nullif(?2, 0), "
-                      "created_ms = iif(?2 > 0, ?2, created_ms) "
-                      "WHERE repo_id = ?3 AND path = ?4 AND ifnull(origin, ?1) IS NOT NULL",
-                      origin.from, ms, repo_id, path) == OK);
+    check(sql_run(t,
+                  "UPDATE artifact SET origin = ?1, origin_ms = nullif(?2, 0), "
+                  "created_ms = iif(?2 > 0, ?2, created_ms) "
+                  "WHERE repo_id = ?3 AND path = ?4 AND ifnull(origin, ?1) IS NOT NULL",
+                  origin.from, ms, repo_id, path) == OK);
     if (ms > 0)
         package_date_changed(t, repo_id, path);
 }
@@ -93,7 +90,7 @@ bool origin_dates_add(struct txn *t, const json_t *commit)
     bool has_dated = false;
     size_t i;
 
-    if (!origin.from || !origin.ms || !txn_has(t, ORIGIN_SCHEMA) || !repository_hosts_images(t, repo_id))
+    if (!origin.from || !origin.ms || !repository_hosts_images(t, repo_id))
         return false;
     json_array_foreach (items, i, item)
         if (!item_does(item, "expect") && !repeats_undated_import(t, repo_id, item))
@@ -123,9 +120,7 @@ enum err file_authorship_copy(struct txn *t, int64_t from_repo_id, const char *f
                 "WHERE repo_id = ?1 AND path = ?2) WHERE repo_id = ?3 AND path = ?4 AND modified_ms >= ?5",
                 from_repo_id, from_path, repo_id, path, txn_date(t));
 
-    /* Older releases would take the copy for an import. */
-    if (e == OK && meta_reader_schema(txn_reader(t)) >= V0_8 &&
-        import_is_undated(txn_reader(t), from_repo_id, from_path))
+    if (e == OK && import_is_undated(txn_reader(t), from_repo_id, from_path))
         e = sql_run(t,
                     "UPDATE artifact SET origin = '' "
                     "WHERE repo_id = ? AND path = ? AND modified_ms >= ? AND origin IS NULL",

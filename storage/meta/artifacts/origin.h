@@ -7,13 +7,8 @@
 
 #include "storage/meta/sql.h"
 
-/* For txn_has and reader_has: a table that is as old as the columns origin and origin_ms. */
-#define ORIGIN_SCHEMA "rewrite"
-
-/* Begins to read `statement(TIME)`. TIME is the time of change of the artifact `a`, as clients see it. */
-#define SQL_READ_DATED(reader, statement)                                                                    \
-    sql_read(reader, reader_has(reader, ORIGIN_SCHEMA) ? statement("ifnull(a.origin_ms, a.modified_ms)")     \
-                                                       : statement("a.modified_ms"))
+/* The time of change of the artifact `a`, as clients see it. */
+#define SHOWN_TIME "ifnull(a.origin_ms, a.modified_ms)"
 
 struct file_origin {
     const char *from; /* NULL: the write is no import */

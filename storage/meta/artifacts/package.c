@@ -19,7 +19,6 @@ enum { LATEST_ROWS = 1000, LATEST_VERSIONS = 100, FOUND_MOST = 10000, DOTS_MOST 
 /* package_files runs on a loop, so it passes over at most this many files of a package's namesake. */
 enum { NAMESAKE_ROWS = 2000 };
 
-/* An older schema has no such index. The statement then has no rows, instead of reading the whole table. */
 #define NAMED " FROM artifact a INDEXED BY artifact_by_name "
 
 struct package_source {
@@ -130,7 +129,7 @@ static bool generic_file_get(const struct package_source *source, const char *pa
 static bool package_seek(const struct package_source *source, struct arena *a, const char *from,
                          struct package_row *ret)
 {
-    if (type_names_paths(source->type) && packages_are_counted(source->reader)) {
+    if (type_names_paths(source->type)) {
         from =
             sql_text(source->reader, a, "SELECT min(name) FROM package_usage WHERE repo_id = ? AND name >= ?",
                      source->repo_id, from);
@@ -302,17 +301,15 @@ static void facts_read(struct sql *q, int64_t repo_id, const char *name,
 void evicted_file_facts(struct meta_reader *r, int64_t repo_id, const char *path,
                         void (*each)(const struct package_file_facts *file, void *arg), void *arg)
 {
-    if (reader_has(r, "evicted_file"))
-        facts_read(sql_read(r, EVICTED_FACTS("", "e.path = ?2")), repo_id, path, each, arg);
+    facts_read(sql_read(r, EVICTED_FACTS("", "e.path = ?2")), repo_id, path, each, arg);
 }
 
 void package_file_facts(struct meta_reader *r, int64_t repo_id, const char *name, const char *key,
                         void (*each)(const struct package_file_facts *file, void *arg), void *arg)
 {
     facts_read(sql_read(r, *name ? FACTS("a.name = ?2") : FACTS("a.name > ?2")), repo_id, name, each, arg);
-    if (reader_has(r, "evicted_file"))
-        facts_read(sql_read(r, *name ? EVICTED_BY_NAME("e.name = ?2") : EVICTED_BY_NAME("e.name > ?2")),
-                   repo_id, name, each, arg);
+    facts_read(sql_read(r, *name ? EVICTED_BY_NAME("e.name = ?2") : EVICTED_BY_NAME("e.name > ?2")), repo_id,
+               name, each, arg);
     if (strcmp(name, key) != 0)
         package_file_facts(r, repo_id, key, key, each, arg);
 }

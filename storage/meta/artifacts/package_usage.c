@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads the sizes of packages and folders (pantera/meta/artifacts/package_usage.h).
  *
- * repositories/store_usage.c keeps the sizes of packages in the table package_usage. Until an upgrade has
- * filled it, the packages are *uncounted*, and their files are added up for each query. Folders are always
- * added up, within a *budget* of rows that the caller sets. */
+ * repositories/store_usage.c keeps the sizes of packages in the table package_usage. Folders are added up for each query, within a *budget* of rows that the caller sets. */
 #include "pantera/meta/artifacts/package_usage.h"
 
 #include <ctype.h>
@@ -13,14 +11,6 @@
 #include "pantera/meta/repositories/format.h"
 #include "storage/meta/sql.h"
 
-/* Stands in for the table during an upgrade. ?3 is tags_folder, and '`' is the byte after '_'. */
-#define UNCOUNTED                                                                                            \
-    "(SELECT repo_id, name, iif(?3 <> '', "                                                                  \
-    "(SELECT sum(size) FROM artifact WHERE repo_id = ?1 AND path > a.name || '/_' "                          \
-    "AND path < a.name || '/`' AND NOT instr(path, ?3)), sum(size)) AS bytes, max(created_ms) AS "           \
-    "updated_ms "                                                                                            \
-    "FROM artifact a WHERE repo_id = ?1 AND doc IS NOT NULL GROUP BY name)"
-
 /* The prefix is not given as a range, so that SQLite reads the index of the order instead of sorting. */
 #define NAME_MATCHES "instr(name, ?2) = 1"
 #define FILE_NAME "substr(name, length(rtrim(name, replace(name, '/', ''))) + 1)"
@@ -28,59 +18,36 @@
 #define EITHER_MATCHES                                                                                       \
     "(" NAME_MATCHES " OR (?3 AND instr(name, '/' || ?2) AND instr(" FILE_NAME ", ?2) = 1))"
 
-#define WALK(rows, value, direction)                                                                         \
-    "SELECT name, " value " FROM " rows " AND repo_id = ?1 ORDER BY " value " " direction ", "               \
-    "name " direction
-#define WALKS(rows)                                                                                          \
-    {                                                                                                        \
-        [WALK_LARGEST_FIRST] = WALK(rows, "bytes", "DESC"),                                                  \
-        [WALK_SMALLEST_FIRST] = WALK(rows, "bytes", "ASC"),                                                  \
-        [WALK_NEWEST_FIRST] = WALK(rows, "updated_ms", "DESC"),                                              \
-        [WALK_OLDEST_FIRST] = WALK(rows, "updated_ms", "ASC"),                                               \
-    }
+#define WALK(value, direction)                                                                               \
+    "SELECT name, " value " FROM package_usage WHERE " EITHER_MATCHES " AND repo_id = ?1 "                   \
+    "ORDER BY " value " " direction ", name " direction
 
-struct layout {
-    const char *tags_folder; /* "" unless the repository stores images */
-    bool names_paths;
+static const char *const walks[] = {
+    [WALK_LARGEST_FIRST] = WALK("bytes", "DESC"),
+    [WALK_SMALLEST_FIRST] = WALK("bytes", "ASC"),
+    [WALK_NEWEST_FIRST] = WALK("updated_ms", "DESC"),
+    [WALK_OLDEST_FIRST] = WALK("updated_ms", "ASC"),
 };
 
-static struct layout layout_of(struct meta_reader *r, int64_t repo_id)
+static bool names_are_paths(struct meta_reader *r, int64_t repo_id)
 {
     struct sql *q = sql_query(r, "SELECT type FROM repository WHERE id = ?", repo_id);
-    const char *type = sql_row(q) ? sql_str(q, 0, NULL) : "";
-    struct layout layout = { type_versions(type), type_names_paths(type) };
+    bool are_paths = sql_row(q) && type_names_paths(sql_str(q, 0, NULL));
 
     sql_end(q);
-    return layout;
-}
-
-bool packages_are_counted(struct meta_reader *r)
-{
-    return reader_has(r, "package_usage") &&
-           !sql_exists(r, "SELECT 1 FROM rewrite WHERE name = 'sizes of packages'");
+    return are_paths;
 }
 
 int64_t package_size(struct meta_reader *r, int64_t repo_id, const char *name)
 {
-    if (packages_are_counted(r))
-        return sql_number(r, "SELECT bytes FROM package_usage WHERE repo_id = ? AND name = ?", repo_id, name);
-    return sql_number(r,
-                      "SELECT bytes FROM " UNCOUNTED " WHERE name = ?2 "
-                      "UNION ALL SELECT size FROM artifact WHERE repo_id = ?1 AND path = ?2",
-                      repo_id, name, layout_of(r, repo_id).tags_folder);
+    return sql_number(r, "SELECT bytes FROM package_usage WHERE repo_id = ? AND name = ?", repo_id, name);
 }
 
 void packages_walk(struct meta_reader *r, int64_t repo_id, const char *prefix, enum package_walk walk,
                    package_visit_fn *visit, void *arg)
 {
-    static const char *const counted[] = WALKS("package_usage WHERE " EITHER_MATCHES);
-    static const char *const uncounted[] = WALKS(UNCOUNTED " WHERE " NAME_MATCHES);
-    struct sql *q = NULL;
+    struct sql *q = sql_query(r, walks[walk], repo_id, prefix, (int64_t)names_are_paths(r, repo_id));
 
-    if (packages_are_counted(r))
-        q = sql_query(r, counted[walk], repo_id, prefix, (int64_t)layout_of(r, repo_id).names_paths);
-    else
-        q = sql_query(r, uncounted[walk], repo_id, prefix, layout_of(r, repo_id).tags_folder);
     while (sql_row(q))
         if (!visit(sql_str(q, 0, NULL), sql_int(q, 1), arg))
             break;
@@ -94,7 +61,7 @@ const char *package_name_next(struct meta_reader *r, struct arena *a, int64_t re
         sql_query(r,
                   "SELECT name FROM package_usage WHERE repo_id = ?1 AND name > ?4 AND " EITHER_MATCHES
                   " ORDER BY name",
-                  repo_id, prefix, (int64_t)layout_of(r, repo_id).names_paths, after ? after : "");
+                  repo_id, prefix, (int64_t)names_are_paths(r, repo_id), after ? after : "");
     const char *name = NULL;
 
     while (!name && sql_row(q))

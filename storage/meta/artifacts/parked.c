@@ -17,8 +17,6 @@ enum { PARKED_PIECES_MAX = 50000, PIECES_PER_DELETION = 2 };
 
 bool object_is_parked(struct meta_reader *r, const char *key)
 {
-    if (!reader_has(r, "parked_piece"))
-        return false;
     return sql_exists(r, "SELECT 1 FROM parked_piece WHERE key = ? AND position = 0", key);
 }
 
@@ -33,8 +31,6 @@ static bool piece_write(struct sql *q, int fd)
 /* A backup uses the same key in another store, so the store must match too. */
 enum err parked_open(struct meta_reader *r, const char *store, const char *key, int *ret_fd, struct why *why)
 {
-    if (!reader_has(r, "parked_piece"))
-        return ERR_NOT_FOUND;
     struct sql *q = sql_query(r,
                               "SELECT position, data FROM parked_piece WHERE key = ?1 AND ?2 IN ("
                               "SELECT store FROM blob WHERE key = ?1 UNION ALL "
@@ -61,8 +57,6 @@ enum err parked_open(struct meta_reader *r, const char *store, const char *key, 
 
 bool parked_next(struct meta_reader *r, struct arena *a, const char *after, struct parked_object *ret)
 {
-    if (!reader_has(r, "parked_piece"))
-        return false;
     struct sql *q = sql_query(r,
                               "SELECT p.key, b.store, b.size, b.sha256, b.key IS NULL "
                               "AND NOT EXISTS (SELECT 1 FROM upload WHERE key = p.key) "

@@ -41,7 +41,7 @@ void part_claims_apply(struct txn *t, int64_t repo_id, const json_t *claims)
     const char *path;
     const json_t *change;
 
-    if (!claims || !txn_has(t, "part_claim"))
+    if (!claims)
         return;
     json_object_foreach ((json_t *)claims, path, change) {
         if (json_integer_value(change) > 0)
@@ -55,8 +55,7 @@ bool part_is_claimed(struct txn *t, int64_t repo_id, const char *path)
 {
     const char *package_end = strstr(path, "/_");
 
-    if (!package_end || !txn_has(t, "part_claim") || !repository_hosts_images(t, repo_id) ||
-        image_reference_at(txn_arena(t), path).is_tag)
+    if (!package_end || !repository_hosts_images(t, repo_id) || image_reference_at(txn_arena(t), path).is_tag)
         return false;
     /* '`' is the byte after '_' */
     return sql_exists(
@@ -69,6 +68,6 @@ bool part_is_claimed(struct txn *t, int64_t repo_id, const char *path)
 
 void part_claims_drop(struct txn *t, int64_t repo_id, const char *path)
 {
-    if (strstr(path, "/_") && txn_has(t, "part_claim"))
+    if (strstr(path, "/_"))
         check(sql_run(t, "DELETE FROM part_claim WHERE repo_id = ? AND path = ?", repo_id, path) == OK);
 }

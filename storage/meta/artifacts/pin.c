@@ -76,7 +76,7 @@ static bool policy_load(int64_t repo_id, struct pin_policy *ret)
 static bool policy_read(struct txn *t, int64_t repo_id, struct pin_policy *ret)
 {
     *ret = (struct pin_policy){ .arena = txn_arena(t), .txn = t };
-    return txn_has(t, "pin") && policy_load(repo_id, ret);
+    return policy_load(repo_id, ret);
 }
 
 /* --- identity --- */
@@ -334,7 +334,7 @@ enum err pin_preview(struct meta_reader *r, struct arena *a, const struct planne
                                        .version = planned->version ? planned->version : "",
                                        .sha256 = planned->sha256 };
 
-    if (!reader_has(r, "pin") || !policy_load(file.repo_id, &policy))
+    if (!policy_load(file.repo_id, &policy))
         return OK;
     return is_final_if(&policy, file.path, planned->is_immutable) ? holders_check(&policy, &file, why) : OK;
 }

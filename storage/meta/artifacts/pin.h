@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Makes a version keep its bytes. A repository promises this with `write_policy: once` or `keep_deleted`, for
  * the files that an upload cannot overwrite there. When such a file is deleted or promoted, a pin records its
- * digest, and stays until an administrator frees it. An older schema has no pins, and nothing is rejected.
+ * digest, and stays until an administrator frees it.
  *
  * Ops: pin.free {repo_id, package, version} or {repo_id, path} → {files, more}. `path` can be a folder,
  * and `package` a pattern. */

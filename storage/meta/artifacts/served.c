@@ -34,16 +34,9 @@ static struct served_entries entries_read(struct sql *q, struct arena *a, int64_
     return all;
 }
 
-bool served_entries_ready(struct meta_reader *r)
-{
-    return reader_has(r, "served_entry");
-}
-
 struct served_entries served_entries_of(struct meta_reader *r, struct arena *a, int64_t repo_id,
                                         const char *scope)
 {
-    if (!served_entries_ready(r))
-        return (struct served_entries){ 0 };
     struct sql *q =
         sql_read(r, COLUMNS "e.entry FROM served_entry e INDEXED BY served_entry_by_scope "
                             "CROSS JOIN artifact a ON a.repo_id = e.repo_id AND a.path = e.path" ORIGIN
@@ -61,8 +54,6 @@ struct served_entries served_files_of(struct meta_reader *r, struct arena *a, in
 
 bool served_entry_exists(struct meta_reader *r, int64_t repo_id, const char *path)
 {
-    if (!served_entries_ready(r))
-        return false;
     return sql_exists(r, "SELECT 1 FROM served_entry WHERE repo_id = ? AND path = ?", repo_id, path);
 }
 
@@ -70,15 +61,14 @@ bool served_entry_exists(struct meta_reader *r, int64_t repo_id, const char *pat
 
 void served_entry_delete(struct txn *t, int64_t repo_id, const char *path)
 {
-    if (txn_has(t, "served_entry"))
-        check(sql_run(t, "DELETE FROM served_entry WHERE repo_id = ? AND path = ?", repo_id, path) == OK);
+    check(sql_run(t, "DELETE FROM served_entry WHERE repo_id = ? AND path = ?", repo_id, path) == OK);
 }
 
 void served_entry_put(struct txn *t, int64_t repo_id, const char *path, const json_t *served)
 {
     const char *scope = arg_text(served, "scope"), *entry = arg_text(served, "entry");
 
-    if (!scope || !entry || !txn_has(t, "served_entry"))
+    if (!scope || !entry)
         return;
     served_entry_delete(t, repo_id, path);
     check(sql_run(t, "INSERT INTO served_entry (repo_id, path, scope, entry) VALUES (?, ?, ?, ?)", repo_id,

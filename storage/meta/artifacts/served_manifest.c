@@ -9,26 +9,21 @@
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 
-#define SERVED_SCHEMA "file_owner" /* the table that came with the column */
-
 int64_t manifest_served_ms(struct meta_reader *r, int64_t repo_id, const char *path)
 {
-    if (!reader_has(r, SERVED_SCHEMA))
-        return sql_number(r, "SELECT checked_ms FROM upstream WHERE repo_id = ? AND path = ?", repo_id, path);
     return sql_number(r, "SELECT ifnull(served_ms, checked_ms) FROM upstream WHERE repo_id = ? AND path = ?",
                       repo_id, path);
 }
 
 bool manifest_awaits_client(struct meta_reader *r, int64_t repo_id, const char *path)
 {
-    return reader_has(r, SERVED_SCHEMA) &&
-           sql_exists(r, "SELECT 1 FROM upstream WHERE repo_id = ? AND path = ? AND served_ms = 0", repo_id,
+    return sql_exists(r, "SELECT 1 FROM upstream WHERE repo_id = ? AND path = ? AND served_ms = 0", repo_id,
                       path);
 }
 
 void manifest_row_prepare(struct txn *t, int64_t repo_id, const char *path)
 {
-    if (!strstr(path, "/_manifests/") || !txn_has(t, SERVED_SCHEMA))
+    if (!strstr(path, "/_manifests/"))
         return;
     check(
         sql_run(t,

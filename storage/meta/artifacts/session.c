@@ -18,8 +18,6 @@ enum err session_get(struct meta_reader *r, struct arena *a, int64_t repo_id, co
     struct sql *q;
     bool found;
 
-    if (!reader_has(r, "upload_session"))
-        return ERR_NOT_FOUND;
     q = sql_read(r, "SELECT scope, owner, size, chunks, created_ms FROM upload_session "
                     "WHERE id = ? AND repo_id = ?");
     sql_bind(q, "si", id, repo_id);
@@ -67,8 +65,6 @@ bool session_sweep_due(struct meta_reader *r, int64_t before_ms)
     struct sql *q;
     bool due;
 
-    if (!reader_has(r, "upload_session"))
-        return false;
     q = sql_read(r, "SELECT 1 FROM upload_session WHERE touched_ms < ? LIMIT 1");
     sql_bind(q, "i", before_ms);
     due = sql_row(q);
@@ -278,8 +274,7 @@ void session_finish_end(struct txn *t, const char *id)
 
 bool session_in_store(struct txn *t, const char *store)
 {
-    return txn_has(t, "upload_session") &&
-           sql_exists(t, "SELECT 1 FROM upload_chunk WHERE store = ? LIMIT 1", store);
+    return sql_exists(t, "SELECT 1 FROM upload_chunk WHERE store = ? LIMIT 1", store);
 }
 
 static void session_drop(struct txn *t, const char *id)

@@ -192,7 +192,7 @@ const struct site_change *site_change_begin(struct txn *t, const json_t *args)
                              .type = arg_text(json_object_get(args, "site"), "type"),
                              .path = arg_text(args, "path") };
 
-    if (!c.type || !c.path || !arg_text(args, "sha256") || !upstream_knows_sites(txn_reader(t)))
+    if (!c.type || !c.path || !arg_text(args, "sha256"))
         return NULL;
     const char *digest = copy_digest(t, c.repo_id, c.path);
     c.rule = cooldown_rule_of(t, c.repo_id);

@@ -32,8 +32,6 @@ unsigned tag_history_list(struct meta_reader *r, struct arena *a, const struct t
     unsigned count = 0;
 
     *ret = NULL;
-    if (!reader_has(r, "tag_change"))
-        return 0;
     struct sql *q =
         sql_query(r,
                   query->tag ? SELECT_CHANGES("tag_change_by_tag", "tag = ?3")
@@ -101,7 +99,7 @@ void tag_history_add(struct txn *t, int64_t repo_id, const char *path, const uns
     const char *new_digest = NULL;
     char hex[2 * SHA256_BYTES + 1];
 
-    if (!tag.is_tag || !txn_has(t, "tag_change") || !repository_hosts_images(t, repo_id))
+    if (!tag.is_tag || !repository_hosts_images(t, repo_id))
         return;
     if (sha256) {
         hex_encode(sha256, SHA256_BYTES, hex);
@@ -123,7 +121,7 @@ void tag_history_set_source(struct txn *t, int64_t repo_id, const char *path, in
 {
     struct image_reference tag = image_reference_at(txn_arena(t), path);
 
-    if (tag.is_tag && txn_has(t, "tag_change"))
+    if (tag.is_tag)
         check(
             sql_run(t,
                     "UPDATE tag_change SET action = 'promote', source_repo_id = ? WHERE time_ms = ? AND id = "
@@ -133,7 +131,6 @@ void tag_history_set_source(struct txn *t, int64_t repo_id, const char *path, in
 
 bool tag_history_forget(struct txn *t, int64_t repo_id)
 {
-    return txn_has(t, "tag_change") &&
-           sql_run_repeatedly(
-               t, "DELETE FROM tag_change WHERE id = (SELECT id FROM tag_change WHERE repo_id = ?)", repo_id);
+    return sql_run_repeatedly(
+        t, "DELETE FROM tag_change WHERE id = (SELECT id FROM tag_change WHERE repo_id = ?)", repo_id);
 }

@@ -13,22 +13,14 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
-enum { SEARCHES_KEPT = 1000, LIFETIME_SCHEMA = 63, TARGETS_SCHEMA = 69, SITES_SCHEMA = 77 };
-
-#define ROW_SELECT(site_columns)                                                                             \
-    "SELECT remote, url, etag, last_modified, released_ms, checked_ms, " site_columns                        \
-    " FROM upstream WHERE repo_id = ? AND path = ?"
-
-bool upstream_knows_sites(struct meta_reader *r)
-{
-    return meta_reader_schema(r) >= SITES_SCHEMA;
-}
+enum { SEARCHES_KEPT = 1000 };
 
 enum err upstream_row_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                           struct upstream_row *ret)
 {
-    struct sql *q = upstream_knows_sites(r) ? sql_read(r, ROW_SELECT("link, accept, outdated_ms, seen_ms"))
-                                            : sql_read(r, ROW_SELECT("NULL, NULL, NULL, NULL"));
+    struct sql *q =
+        sql_read(r, "SELECT remote, url, etag, last_modified, released_ms, checked_ms, link, accept, "
+                    "outdated_ms, seen_ms FROM upstream WHERE repo_id = ? AND path = ?");
     bool found;
 
     sql_bind(q, "is", repo_id, path);
@@ -50,8 +42,6 @@ enum err upstream_row_get(struct meta_reader *r, struct arena *a, int64_t repo_i
 
 int64_t upstream_lifetime_get(struct meta_reader *r, int64_t repo_id, const char *path)
 {
-    if (meta_reader_schema(r) < LIFETIME_SCHEMA)
-        return -1;
     struct sql *q =
         sql_read(r, "SELECT ifnull(lifetime_ms, -1) FROM upstream WHERE repo_id = ? AND path = ?");
     sql_bind(q, "is", repo_id, path);
@@ -62,8 +52,6 @@ int64_t upstream_lifetime_get(struct meta_reader *r, int64_t repo_id, const char
 
 const char *upstream_former_targets(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path)
 {
-    if (meta_reader_schema(r) < TARGETS_SCHEMA)
-        return NULL;
     struct sql *q = sql_read(r, "SELECT former_targets FROM upstream WHERE repo_id = ? AND path = ?");
     sql_bind(q, "is", repo_id, path);
     const char *text = sql_row(q) ? sql_str(q, 0, a) : NULL;
@@ -102,11 +90,6 @@ int64_t upstream_purge_serial(struct meta_reader *r, int64_t repo_id)
     int64_t serial = sql_row(q) ? sql_int(q, 0) : 0;
     sql_end(q);
     return serial;
-}
-
-bool upstream_rows_ready(struct meta_reader *r)
-{
-    return reader_has(r, "upstream_purge");
 }
 
 /* --- operations --- */
@@ -185,12 +168,12 @@ static enum err row_put(struct txn *t, const json_t *args, struct why *why)
                   "isssssii", arg_int(args, "repo_id", 0), path, remote, arg_text(u, "url"),
                   arg_text(u, "etag"), arg_text(u, "last_modified"), arg_int(u, "released_ms", 0),
                   txn_now(t)));
-    if (arg_text(u, "asked") && txn_has(t, EVICTION_SCHEMA))
+    if (arg_text(u, "asked"))
         check(!sql_do(t, "UPDATE upstream SET asked = ? WHERE repo_id = ? AND path = ?", "sis",
                       arg_text(u, "asked"), arg_int(args, "repo_id", 0), path));
-    if (json_object_get(args, "lifetime_ms")) /* Older schemas lack the column. */
-        (void)sql_do(t, "UPDATE upstream SET lifetime_ms = nullif(?, -1) WHERE repo_id = ? AND path = ?",
-                     "iis", arg_int(args, "lifetime_ms", -1), arg_int(args, "repo_id", 0), path);
+    if (json_object_get(args, "lifetime_ms"))
+        check(sql_do(t, "UPDATE upstream SET lifetime_ms = nullif(?, -1) WHERE repo_id = ? AND path = ?",
+                     "iis", arg_int(args, "lifetime_ms", -1), arg_int(args, "repo_id", 0), path) == OK);
     file_owners_note_copy(t, arg_int(args, "repo_id", 0), path);
     served_entry_put(t, arg_int(args, "repo_id", 0), path, json_object_get(args, "served"));
     if (arg_text(args, "digest_folder"))
@@ -241,13 +224,12 @@ enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_resul
         return e;
     claim_end(t, args);
     served_entry_delete(t, arg_int(args, "repo_id", 0), path); /* It describes the replaced bytes. */
-    /* Older schemas lack the column. After a purge there is no row yet, so the history stays deleted. */
+    /* After a purge there is no row yet, so the history stays deleted. */
     if (json_object_get(args, "former_targets"))
-        (void)sql_do(t, "UPDATE upstream SET former_targets = ? WHERE repo_id = ? AND path = ?", "sis",
-                     arg_text(args, "former_targets"), arg_int(args, "repo_id", 0), path);
-    if (txn_has(t, "evicted_file"))
-        check(!sql_do(t, "DELETE FROM evicted_file WHERE repo_id = ? AND path = ?", "is",
-                      arg_int(args, "repo_id", 0), arg_text(args, "path")));
+        check(sql_do(t, "UPDATE upstream SET former_targets = ? WHERE repo_id = ? AND path = ?", "sis",
+                     arg_text(args, "former_targets"), arg_int(args, "repo_id", 0), path) == OK);
+    check(!sql_do(t, "DELETE FROM evicted_file WHERE repo_id = ? AND path = ?", "is",
+                  arg_int(args, "repo_id", 0), arg_text(args, "path")));
     if (strncmp(arg_text(args, "path"), CACHED_SEARCHES, strlen(CACHED_SEARCHES)) == 0)
         searches_trim(t, arg_int(args, "repo_id", 0), arg_text(args, "path"));
     if ((e = row_put(t, args, why)))
@@ -320,9 +302,7 @@ enum err op_fetch_release(struct txn *t, const json_t *args, json_t **ret_result
 
 void claims_drop(struct txn *t, int64_t node, const char *incarnation)
 {
-    if (txn_has(t, "upstream_purge"))
-        check(!sql_do(t, "DELETE FROM fetch_claim WHERE node = ? AND incarnation <> ?", "is", node,
-                      incarnation));
+    check(!sql_do(t, "DELETE FROM fetch_claim WHERE node = ? AND incarnation <> ?", "is", node, incarnation));
 }
 
 #define BEHIND_ALL_PATHS "\xf4\x90" /* above the last character of UTF-8 */
@@ -350,8 +330,6 @@ static bool rows_purge(struct txn *t, int64_t repo_id, const char *first, const 
 
 bool upstream_forget(struct txn *t, int64_t repo_id)
 {
-    if (!txn_has(t, "upstream_purge"))
-        return false;
     check(!sql_do(t, "DELETE FROM fetch_claim WHERE repo_id = ?", "i", repo_id));
     check(!sql_do(t, "DELETE FROM upstream_purge WHERE repo_id = ?", "i", repo_id));
     return rows_purge(t, repo_id, "", BEHIND_ALL_PATHS);

@@ -15,8 +15,6 @@
 
 static const char *token_id_read(struct meta_reader *r, struct arena *a, int64_t seq)
 {
-    if (!reader_has(r, "audit_token"))
-        return NULL;
     struct sql *q = sql_read(r, "SELECT token_id FROM audit_token WHERE seq = ?");
     sql_bind(q, "i", seq);
     const char *token_id = sql_row(q) ? sql_str(q, 0, a) : NULL;
@@ -72,18 +70,15 @@ enum { STEP_ENTRIES = 20000, COUNTED_MATCHES = 20000, COUNTED_STEPS = 50 };
     "AND (?4 IS NULL OR resource_type = ?4) "                                                                \
     "AND ((ifnull(?2, action) = action AND ifnull(?3, resource) = resource AND ifnull(?6, ?7) IS NULL) "     \
     "OR EXISTS (SELECT 1 FROM audit_change c WHERE c.seq = a.seq AND " IS_WANTED_CHANGE ")))"
-#define NO_CHANGES                                                                                           \
-    "WITH audit_change (seq, effect, resource, repository, version, package_key, version_key) AS "           \
-    "(SELECT 0, 0, 0, 0, 0, 0, 0 WHERE false) "
 #define NEWEST(seqs, test) "SELECT seq, " test " FROM (" seqs " ORDER BY seq DESC LIMIT ?11) found"
 #define SOURCE(seqs)                                                                                         \
     {                                                                                                        \
-        (NEWEST(seqs, "true")), (NEWEST(seqs, MATCHES)), (NO_CHANGES NEWEST(seqs, MATCHES))                  \
+        (NEWEST(seqs, "true")), (NEWEST(seqs, MATCHES))                                                      \
     }
 
 enum source { BY_TOKEN, BY_RESOURCE, BY_PACKAGE, BY_ACTOR, BY_ACTION, BY_REPOSITORY, BY_SEQ };
 static const struct {
-    const char *unfiltered, *filtered, *without_changes;
+    const char *unfiltered, *filtered;
 } sources[] = {
     [BY_TOKEN] = SOURCE(SEQS("audit_token", "token_id = ?5")),
     [BY_RESOURCE] = SOURCE(SEQS("audit", "resource = ?3") " UNION " SEQS("audit_change", "resource = ?3")),
@@ -94,8 +89,7 @@ static const struct {
     [BY_SEQ] = SOURCE(SEQS("audit", "true")),
 };
 
-/* Returns NULL if the schema has nothing that could match. */
-static const char *statement_choose(struct meta_reader *r, const struct audit_query *u)
+static const char *statement_choose(const struct audit_query *u)
 {
     const char *const filters[BY_SEQ] = {
         [BY_TOKEN] = u->token_id, [BY_RESOURCE] = u->resource, [BY_PACKAGE] = u->packages,
@@ -111,11 +105,7 @@ static const char *statement_choose(struct meta_reader *r, const struct audit_qu
         source = BY_SEQ;
     for (unsigned other = source + 1; other < BY_SEQ; other++)
         has_other_filters |= filters[other] != NULL;
-    if (reader_has(r, AUDIT_CHANGES_SCHEMA))
-        return has_other_filters ? sources[source].filtered : sources[source].unfiltered;
-    if (u->packages || (u->token_id && !reader_has(r, "audit_token")))
-        return NULL;
-    return sources[source].without_changes;
+    return has_other_filters ? sources[source].filtered : sources[source].unfiltered;
 }
 
 static void query_bind(struct sql *q, const struct audit_query *u, int64_t from, int64_t to, int64_t limit)
@@ -129,8 +119,6 @@ static void changes_read(struct meta_reader *r, struct arena *a, const struct au
 {
     enum { CHANGES_MAX = 100 };
 
-    if (!reader_has(r, AUDIT_CHANGES_SCHEMA))
-        return;
     struct sql *q = sql_read(r, "SELECT ifnull(effect, action), ifnull(c.resource, a.resource), repository, "
                                 "package, version, tag FROM audit a CROSS JOIN audit_change c USING (seq) "
                                 "WHERE a.seq = ?8 AND " IS_WANTED_CHANGE " ORDER BY position LIMIT ?11");
@@ -210,13 +198,9 @@ static void match_add(struct meta_reader *r, struct arena *a, struct audit_searc
 
 void audit_search_step(struct meta_reader *r, struct arena *a, struct audit_search *s)
 {
-    const char *statement = statement_choose(r, &s->query);
+    const char *statement = statement_choose(&s->query);
     unsigned read = 0;
 
-    if (!statement) {
-        s->is_done = s->is_total_exact = true;
-        return;
-    }
     sql_snapshot_begin(r);
     if (s->steps++ == 0)
         search_begin(r, a, s);
@@ -239,8 +223,7 @@ void audit_search_step(struct meta_reader *r, struct arena *a, struct audit_sear
 bool audit_has_action(struct meta_reader *r, const char *action)
 {
     return sql_exists(r, "SELECT 1 FROM audit WHERE action = ?", action) ||
-           (reader_has(r, AUDIT_CHANGES_SCHEMA) &&
-            sql_exists(r, "SELECT 1 FROM audit_change WHERE effect = ?", action));
+           (sql_exists(r, "SELECT 1 FROM audit_change WHERE effect = ?", action));
 }
 
 bool audit_has_actor(struct meta_reader *r, const char *actor)
@@ -259,8 +242,6 @@ const char *audit_actor_respelled(struct meta_reader *r, struct arena *a, const 
 
 bool audit_lacks_changes(struct meta_reader *r, int64_t from_ms)
 {
-    if (!reader_has(r, AUDIT_CHANGES_SCHEMA))
-        return true;
     struct sql *q =
         sql_read(r, "SELECT time_ms >= ? FROM audit WHERE seq = (SELECT max(seq) FROM audit "
                     "INDEXED BY audit_by_action WHERE action IN ('artifact.commit', 'artifact.put', "

@@ -9,9 +9,6 @@
 #include "pantera/meta.h"
 #include "pantera/meta/audit/audit.h"
 
-/* The first schema with the audit tables. */
-#define AUDIT_SCHEMA 5
-
 /* Names and reads one kind of resource, inside the operation's transaction. */
 struct audit_family {
     /* Allocated in the transaction's arena; never NULL. */

@@ -186,8 +186,6 @@ static json_t *exemption_read(struct txn *t, const json_t *args, bool after)
                                arg_text(args, "package"), "version", arg_text(args, "version"), "reason",
                                arg_text(args, "reason"), "until_ms", (json_int_t)arg_int(args, "until_ms", 0))
                    : NULL;
-    if (!txn_has(t, "cooldown_exemption"))
-        return NULL;
     struct sql *q = sql_txn(t, "SELECT r.name, e.package, e.version, e.reason, e.until_ms FROM "
                                "cooldown_exemption e LEFT JOIN repository r ON r.id = e.repo_id "
                                "WHERE e.id = ?");
@@ -210,8 +208,6 @@ static const char *policy_block_name(struct txn *t, const json_t *args)
     for (size_t i = 0; i < sizeof subjects / sizeof *subjects; i++)
         if (arg_text(args, subjects[i]))
             return arena_strdup(txn_arena(t), arg_text(args, subjects[i]));
-    if (!txn_has(t, "block"))
-        return "";
     struct sql *q = sql_txn(t, "SELECT package FROM block WHERE id = ?");
     sql_bind(q, "i", arg_int(args, "id", 0));
     if (sql_row(q))
@@ -223,8 +219,6 @@ static const char *policy_block_name(struct txn *t, const json_t *args)
 static json_t *policy_block_read(struct txn *t, const json_t *args, bool after)
 {
     json_t *row = NULL;
-    if (!txn_has(t, "block"))
-        return NULL;
     struct sql *q =
         sql_txn(t, "SELECT id, kind, versions, reason, exempt, until_ms FROM block WHERE id = "
                    "iif(?1, ?1, (SELECT max(+id) FROM block WHERE package = ?2 AND " NOT_OF_FEED "))");
@@ -273,7 +267,7 @@ const struct audit_family audit_family_threat = { threat_name, threat_read };
 static const char *provider_name(struct txn *t, const json_t *args)
 {
     const char *type = arg_text(args, "type"), *found = NULL;
-    if (type || !txn_has(t, "auth_provider"))
+    if (type)
         return text_of(t, args, "type");
     struct sql *q = sql_txn(t, "SELECT type FROM auth_provider WHERE id = ?");
     sql_bind(q, "i", arg_int(args, "id", 0));
@@ -287,7 +281,7 @@ static json_t *provider_read(struct txn *t, const json_t *args, bool after)
 {
     json_t *provider = NULL;
     const char *type = provider_name(t, args);
-    if (!*type || !txn_has(t, "auth_provider"))
+    if (!*type)
         return NULL;
     struct sql *q = sql_txn(t, "SELECT priority, enabled, config FROM auth_provider WHERE type = ?");
     sql_bind(q, "s", type);
@@ -304,7 +298,7 @@ const struct audit_family audit_family_provider = { provider_name, provider_read
 static const char *identity_user(struct txn *t, const json_t *args)
 {
     const char *issuer = arg_text(args, "issuer"), *subject = arg_text(args, "subject"), *user = NULL;
-    if (issuer && subject && txn_has(t, "user_link")) {
+    if (issuer && subject) {
         struct sql *q = sql_txn(t, "SELECT user FROM user_link WHERE issuer = ? AND subject = ?");
         sql_bind(q, "ss", issuer, subject);
         if (sql_row(q))
@@ -341,8 +335,6 @@ static const char *link_name(struct txn *t, const json_t *args)
 static json_t *link_read(struct txn *t, const json_t *args, bool after)
 {
     json_t *links = json_array();
-    if (!txn_has(t, "user_link"))
-        return links;
     struct sql *q = sql_txn(t, "SELECT provider, issuer, subject FROM user_link"
                                " WHERE user = ? AND provider = ?");
     sql_bind(q, "ss", arg_text(args, "name"), arg_text(args, "provider"));
@@ -364,8 +356,6 @@ static const char *factor_name(struct txn *t, const json_t *args)
 static json_t *factor_read(struct txn *t, const json_t *args, bool after)
 {
     json_t *factor = NULL;
-    if (!txn_has(t, "user_mfa"))
-        return NULL;
     struct sql *q = sql_txn(t, "SELECT confirmed, (SELECT count(*) FROM user_mfa_code c"
                                " WHERE c.user = m.user) FROM user_mfa m WHERE user = ?");
     sql_bind(q, "s", arg_text(args, "user"));

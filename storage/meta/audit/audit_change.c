@@ -44,7 +44,7 @@ static struct audit_trace *logged_trace(struct txn *t)
 
     while (trace && !trace->wanted)
         trace = trace->outer;
-    return trace && txn_has(t, AUDIT_CHANGES_SCHEMA) ? trace : NULL;
+    return trace;
 }
 
 static void note_add(struct txn *t, const char *type, struct audit_change change)
@@ -206,7 +206,7 @@ void audit_changes_write(struct txn *t, const struct audit_row *row, const struc
 {
     for (unsigned i = 0; i < entry->change_count; i++)
         change_insert(t, row, i, &entry->changes[i]);
-    if (entry->change_count > 0 || !txn_has(t, AUDIT_CHANGES_SCHEMA))
+    if (entry->change_count > 0)
         return;
     const struct noted_change note = change_derive(t, row, entry);
     if (note.change.repository || strcmp(note.change.effect, row->action) != 0)

@@ -7,8 +7,6 @@
 
 #include "storage/meta/audit/audit.h"
 
-#define AUDIT_CHANGES_SCHEMA "audit_change"
-
 struct noted_change {
     struct audit_change change; /* A missing effect or resource is taken from the entry. */
     struct audit_keys keys;

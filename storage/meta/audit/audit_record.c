@@ -275,7 +275,7 @@ static void row_append(struct txn *t, const struct audit_entry *e, int64_t least
         .resource = or_empty(e->resource),
         .before = value_text(txn_arena(t), e->before),
         .after = value_text(txn_arena(t), e->after),
-        .token_id = txn_has(t, "audit_token") ? e->token_id : NULL,
+        .token_id = e->token_id,
     };
     head_read(t, &head);
     row.seq = head.seq < least_seq ? least_seq : head.seq + 1;
@@ -361,8 +361,7 @@ enum err op_audit_sweep(struct txn *t, const json_t *args, json_t **ret_result, 
         sql_digest(q, 2, last.hash, sizeof last.hash);
         first = first ? first : last.seq;
         check(!sql_do(t, "DELETE FROM audit WHERE seq = ?", "i", last.seq));
-        if (txn_has(t, "audit_token"))
-            check(sql_do(t, "DELETE FROM audit_token WHERE seq = ?", "i", last.seq) == OK);
+        check(sql_do(t, "DELETE FROM audit_token WHERE seq = ?", "i", last.seq) == OK);
         is_spent = txn_spent(t);
     }
     sql_end(q);

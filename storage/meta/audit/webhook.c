@@ -29,8 +29,6 @@ unsigned webhook_list(struct meta_reader *r, struct arena *a, const char *name, 
     unsigned count = 0;
 
     *ret = NULL;
-    if (!reader_has(r, "webhook"))
-        return 0;
     struct sql *q = sql_query(r,
                               "SELECT id, name, url, events, repositories, enabled, secret, old_secret, "
                               "old_secret_until_ms, position, failures, resume_ms, problem, created_ms, "
@@ -194,8 +192,6 @@ const char *webhooks_deleted_name(struct txn *t, const char *repo)
 
 void webhooks_rename(struct txn *t, const char *repo, const char *new_name)
 {
-    if (!txn_has(t, "webhook"))
-        return;
     /* Lists that 0.3.0 stored can still have `new_name` from a deleted repository. */
     const char *deleted = new_name ? new_name : repo;
     lists_replace(t, deleted, webhooks_deleted_name(t, deleted));
@@ -214,8 +210,6 @@ static json_t *audited_state(struct txn *t, const json_t *args, bool after)
 {
     json_t *state = NULL;
 
-    if (!txn_has(t, "webhook"))
-        return NULL;
     struct sql *q =
         sql_query(t,
                   "SELECT json_object('url', url, 'events', json(events), 'repositories', "

@@ -70,8 +70,6 @@ json_t *contents_ids_without_cve(struct meta_reader *r, struct arena *a)
 {
     json_t *by_document = json_in(a, json_object());
 
-    if (!reader_has(r, "content_file"))
-        return by_document;
     struct sql *q = sql_read(r, "SELECT i.file_id, p.key FROM content_package p "
                                 "CROSS JOIN content_item i ON i.package_id = p.id "
                                 "WHERE p.family = '" CONTENT_VULNERABILITY "' "

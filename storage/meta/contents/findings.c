@@ -101,7 +101,7 @@ static void namesake_stored(const struct package_stored *stored, void *arg)
 
 static bool proxy_has_sent(struct meta_reader *r, const struct finding *f, const char *version)
 {
-    if (strcmp(version, "*") != 0 || !reader_has(r, "download_record"))
+    if (strcmp(version, "*") != 0)
         return download_used_since(r, f->family, f->key, version) != 0;
     return sql_exists(r, "SELECT 1 FROM downloaded_version WHERE family = ? AND key = ? AND proxied",
                       f->family, f->key);
@@ -245,8 +245,6 @@ static void package_evaluate(struct component *c)
     spelling_evaluate(c, c->key);
     if (strcmp(lower_key, c->key) != 0)
         spelling_evaluate(c, lower_key);
-    if (!reader_has(c->cache->reader, "advisory_spelling"))
-        return;
     struct sql *q = sql_query(c->cache->reader,
                               "SELECT key FROM advisory_spelling "
                               "WHERE family = ? AND lower_key = ? AND key <> ?",

@@ -7,7 +7,7 @@
  *
  *   content_file         a manifest or a document that the leader has read, or has yet to read
  *   content_link         the file `part` belongs to the file `whole`, as a platform does to its index
- *   content_image        the digests of images; an older schema lacks it
+ *   content_image        the digests of images
  *   downloaded_version   what was pulled, even if it has been deleted since */
 #include <stdlib.h>
 #include <string.h>
@@ -50,8 +50,6 @@ void contents_each_image(struct meta_reader *r, contents_holder_cb *each, void *
 {
     struct arena a;
 
-    if (!reader_has(r, "content_file"))
-        return;
     arena_init(&a);
     const char *family = image_family(r, &a);
     /* A proxy can have only the tag of an image. The pull of an official image is recorded under its short
@@ -88,22 +86,14 @@ static const char select_images_with[] =
     "WHERE f.kind = '" CONTENT_IMAGE "'";
 
 /* The same for a schema without content_image. */
-static const char select_images_without_scans[] =
-    "WITH RECURSIVE reached (repo_id, path) AS ("
-    "  SELECT f.repo_id, f.path FROM json_each(?) j CROSS JOIN content_file f ON f.id = j.value"
-    "  UNION SELECT l.repo_id, l.whole FROM reached x"
-    "    CROSS JOIN content_link l ON l.repo_id = x.repo_id AND l.part = x.path) "
-    "SELECT x.* FROM reached x CROSS JOIN content_file f ON f.repo_id = x.repo_id AND f.path = x.path "
-    "WHERE f.kind = '" CONTENT_IMAGE "'";
 
 void contents_images_with(struct meta_reader *r, const char *ids, contents_holder_cb *each, void *arg)
 {
-    const char *select = reader_has(r, "content_image") ? select_images_with : select_images_without_scans;
     struct arena a;
 
     arena_init(&a);
     const char *family = image_family(r, &a);
-    images_list(r, family, sql_query(r, select, ids), each, arg);
+    images_list(r, family, sql_query(r, select_images_with, ids), each, arg);
     arena_release(&a);
 }
 
@@ -212,13 +202,10 @@ void contents_packages_with(struct meta_reader *r, const char *ids, contents_hol
 
 void contents_each_partly_known(struct meta_reader *r, contents_holder_cb *each, void *arg)
 {
-    struct sql *q;
+    struct sql *q =
+        sql_query(r, SELECT_PACKAGE_FILES "WHERE f.kind IN ('" CONTENT_UNREAD "', '" CONTENT_SBOM "') "
+                                          "AND (f.dropped OR f.families IS NOT r.type)");
 
-    if (reader_has(r, "content_image"))
-        q = sql_query(r, SELECT_PACKAGE_FILES "WHERE f.kind IN ('" CONTENT_UNREAD "', '" CONTENT_SBOM "') "
-                                              "AND (f.dropped OR f.families IS NOT r.type)");
-    else
-        q = sql_query(r, SELECT_PACKAGE_FILES "WHERE f.kind = '" CONTENT_UNREAD "'");
     packages_list(r, q, each, arg);
 }
 
@@ -280,12 +267,9 @@ bool contents_of_file(struct meta_reader *r, struct arena *a, int64_t repo_id, c
 
 bool contents_ready(struct meta_reader *r)
 {
-    if (!reader_has(r, "content_image"))
-        return false;
     bool is_behind =
         sql_exists(r,
                    "SELECT * FROM (SELECT 1 FROM artifact WHERE doc > ? LIMIT 1 OFFSET ?) "
-                   "UNION ALL SELECT 1 FROM rewrite WHERE subject = 'content_file' "
                    "UNION ALL SELECT 1 FROM content_file WHERE due_ms < 0 AND kind <> '" CONTENT_UNREAD "'",
                    contents_cursor(r), (int64_t)2 * CONTENTS_CURSOR_LAG);
     return !is_behind;

@@ -23,17 +23,14 @@ enum { VISITS_MAX = 500 };
 
 /* --- documents --- */
 
-#define SELECT_DOCUMENT(facts) "SELECT kind, ifnull(problem, ''), " facts " FROM content_file WHERE id = ?"
+#define SELECT_DOCUMENT                                                                                      \
+    "SELECT kind, ifnull(problem, ''), ifnull(families, ''), dropped, ifnull(tool, ''), scanned_ms "         \
+    "FROM content_file WHERE id = ?"
 
 void part_document_add(struct meta_reader *r, struct arena *a, struct contents_part *part, int64_t id)
 {
     enum { KIND, FROZEN, FAMILIES, DROPPED, TOOL, SCANNED };
-    struct sql *q =
-        sql_query(r,
-                  reader_has(r, "content_image")
-                      ? SELECT_DOCUMENT("ifnull(families, ''), dropped, ifnull(tool, ''), scanned_ms")
-                      : SELECT_DOCUMENT("'', 0, '', 0"),
-                  id);
+    struct sql *q = sql_query(r, SELECT_DOCUMENT, id);
 
     if (sql_row(q)) {
         const char *kind = sql_str(q, KIND, NULL);
@@ -131,8 +128,8 @@ static void platform_add(struct image_walk *w, struct contents_part *index, stru
         part_document_add(w->reader, h->arena, index, d->id);
 }
 
-#define SELECT_LINKS(platform)                                                                               \
-    "SELECT l.part, l.is_platform, " platform ", f.id, ifnull(f.kind, ''), "                                 \
+#define SELECT_LINKS                                                                                         \
+    "SELECT l.part, l.is_platform, l.platform, f.id, ifnull(f.kind, ''), "                                   \
     "iif(f.kind = '" CONTENT_UNREAD "', ifnull(f.problem, '" NOT_READ_YET "'), NULL), "                      \
     "EXISTS (SELECT 1 FROM artifact a WHERE a.repo_id = l.repo_id AND a.path = l.part), "                    \
     "iif(f.kind = '" CONTENT_IMAGE "', f.problem, NULL) "                                                    \
@@ -152,9 +149,7 @@ static bool links_follow(struct image_walk *w, struct contents_part *part, const
 
     if (++w->visits > VISITS_MAX)
         return false;
-    struct sql *q =
-        sql_query(r, reader_has(r, "content_image") ? SELECT_LINKS("l.platform") : SELECT_LINKS("NULL"),
-                  w->holder->repo_id, path);
+    struct sql *q = sql_query(r, SELECT_LINKS, w->holder->repo_id, path);
     while (sql_row(q)) {
         const char *kind = sql_str(q, KIND, NULL);
         const struct contents_part linked = { .path = sql_str(q, PATH, a),

@@ -47,8 +47,9 @@ static unsigned content_files_read(struct sql *q, struct arena *a, struct conten
     return count;
 }
 
-#define SELECT_FILES_AFTER(other_type)                                                                       \
-    "SELECT a.doc, a.repo_id, coalesce(r.name, ''), coalesce(r.type, " other_type "), a.path, false, false " \
+#define SELECT_FILES_AFTER                                                                                   \
+    "SELECT a.doc, a.repo_id, coalesce(r.name, ''), coalesce(r.type, " TYPE_OF_DELETED_REPOSITORY "), "      \
+    "a.path, false, false "                                                                                  \
     "FROM artifact a LEFT JOIN repository r ON r.id = a.repo_id WHERE a.doc > ? ORDER BY a.doc LIMIT ?"
 #define TYPE_OF_DELETED_REPOSITORY                                                                           \
     "(SELECT d.type FROM deleted_repository k JOIN deletion d ON d.id = k.deletion_id "                      \
@@ -59,11 +60,7 @@ static unsigned content_files_read(struct sql *q, struct arena *a, struct conten
 unsigned contents_after(struct meta_reader *r, struct arena *a, int64_t cursor, unsigned limit,
                         struct content_file *ret)
 {
-    struct sql *q =
-        sql_query(r,
-                  reader_has(r, "deleted_repository") ? SELECT_FILES_AFTER(TYPE_OF_DELETED_REPOSITORY)
-                                                      : SELECT_FILES_AFTER("''"),
-                  cursor, (int64_t)limit);
+    struct sql *q = sql_query(r, SELECT_FILES_AFTER, cursor, (int64_t)limit);
 
     return content_files_read(q, a, ret);
 }
@@ -94,13 +91,10 @@ const char *contents_source(struct meta_reader *r, struct arena *a, const struct
 /* An upgrade queues all manifests again, which can take hours. Those with known contents count as read. */
 enum contents_state contents_state_of(struct meta_reader *r, int64_t repo_id, const char *path)
 {
-    struct sql *q =
-        sql_query(r,
-                  reader_has(r, "content_image")
-                      ? "SELECT due_ms IS NULL OR (due_ms < 0 AND families NOT NULL) FROM content_file "
-                        "WHERE repo_id = ? AND path = ?"
-                      : "SELECT due_ms IS NULL FROM content_file WHERE repo_id = ? AND path = ?",
-                  repo_id, path);
+    struct sql *q = sql_query(r,
+                              "SELECT due_ms IS NULL OR (due_ms < 0 AND families NOT NULL) FROM content_file "
+                              "WHERE repo_id = ? AND path = ?",
+                              repo_id, path);
     enum contents_state state = CONTENTS_NOT_QUEUED;
 
     if (sql_row(q))
@@ -147,8 +141,7 @@ void cached_manifest_queue(struct txn *t, int64_t repo_id, const char *path)
 {
     bool is_tag = strstr(path, TAGS) != NULL;
 
-    if ((!is_tag && !strstr(path, MANIFESTS)) || *path == '.' || !txn_has(t, "content_kept") ||
-        !is_proxy_of_images(t, repo_id))
+    if ((!is_tag && !strstr(path, MANIFESTS)) || *path == '.' || !is_proxy_of_images(t, repo_id))
         return;
     if (!is_tag) {
         file_queue(t, repo_id, path);
@@ -183,8 +176,6 @@ static void contents_restore(struct txn *t, int64_t repo_id, const char *path)
 
 void contents_changed(struct txn *t, int64_t repo_id, const char *path)
 {
-    if (!txn_has(t, "content_file"))
-        return;
     bool is_linked =
         path_has_row(t, "SELECT 1 FROM content_link WHERE repo_id = ? AND part = ?", repo_id, path);
     if (!is_linked &&
@@ -193,7 +184,7 @@ void contents_changed(struct txn *t, int64_t repo_id, const char *path)
         return;
     }
     bool is_of_image = is_linked || strstr(path, MANIFESTS);
-    bool can_keep = is_of_image && txn_has(t, "content_kept");
+    bool can_keep = is_of_image;
     if (can_keep && !path_has_row(t, SELECT_FILE, repo_id, path)) {
         content_file_keep(t, repo_id, path);
     } else if (can_keep && file_is_restored(t, repo_id, path)) {
@@ -301,7 +292,7 @@ static void links_add(struct txn *t, int64_t repo_id, int64_t file_id, const jso
                   "INSERT OR IGNORE INTO content_link (file_id, position, repo_id, whole, part, is_platform) "
                   "VALUES (?, ?, ?, ?, ?, ?)",
                   file_id, i, repo_id, tuple_text(link, 0), part, is_platform) == OK);
-        if (platform && txn_has(t, "content_image"))
+        if (platform)
             check(sql_run(t, "UPDATE content_link SET platform = ? WHERE file_id = ? AND position = ?",
                           platform, file_id, i) == OK);
         file_queue(t, repo_id, part);
@@ -314,7 +305,7 @@ static void blobs_add(struct txn *t, int64_t repo_id, int64_t file_id, json_t *b
     const json_t *is_config;
     const char *digest;
 
-    if (!json_object_size(blobs) || !txn_has(t, "content_blob"))
+    if (!json_object_size(blobs))
         return;
     bool is_proxy = is_proxy_of_images(t, repo_id);
     json_object_foreach (blobs, digest, is_config)
@@ -354,7 +345,7 @@ static void file_put(struct txn *t, const json_t *file)
     }
     check(sql_run(t, "UPDATE content_file SET kind = ?, problem = ?, due_ms = nullif(?, 0) WHERE id = ?",
                   arg_text(file, "kind"), arg_text(file, "problem"), due_ms, id) == OK);
-    if (!txn_has(t, "content_image") || strcmp(arg_text(file, "kind"), CONTENT_PACKAGE) == 0)
+    if (strcmp(arg_text(file, "kind"), CONTENT_PACKAGE) == 0)
         return;
     if (strcmp(old_kind, arg_text(file, "kind")) != 0) /* or its findings would be announced again */
         content_file_complete(t, id, file);

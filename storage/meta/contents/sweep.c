@@ -22,7 +22,7 @@ bool contents_sweep_due(struct meta_reader *r)
     bool found = sql_row(q);
 
     sql_end(q);
-    if (found || !reader_has(r, "content_kept"))
+    if (found)
         return found;
     q = sql_query(r, "SELECT 1 FROM content_kept WHERE check_ms <= ?", clock_wall_ms());
     found = sql_row(q);
@@ -46,10 +46,8 @@ void content_file_keep(struct txn *t, int64_t repo_id, const char *path)
 void content_file_forget(struct txn *t, int64_t repo_id, const char *path)
 {
     check(sql_run(t, "DELETE FROM content_link " OF_FILE, repo_id, path) == OK);
-    if (txn_has(t, "content_image"))
-        check(sql_run(t, "DELETE FROM content_image " OF_FILE, repo_id, path) == OK);
-    if (txn_has(t, "content_blob"))
-        check(sql_run(t, "DELETE FROM content_blob " OF_FILE, repo_id, path) == OK);
+    check(sql_run(t, "DELETE FROM content_image " OF_FILE, repo_id, path) == OK);
+    check(sql_run(t, "DELETE FROM content_blob " OF_FILE, repo_id, path) == OK);
     check(sql_run(t, "UPDATE content_file SET path = NULL, due_ms = NULL WHERE repo_id = ? AND path = ?",
                   repo_id, path) == OK);
 }
@@ -132,8 +130,6 @@ static bool contents_are_needed(struct txn *t, int64_t repo_id, const char *path
 /* False: no check is due. */
 static bool kept_check_one(struct txn *t)
 {
-    if (!txn_has(t, "content_kept"))
-        return false;
     struct sql *q = sql_query(t,
                               "SELECT repo_id, path FROM content_kept WHERE check_ms <= ? "
                               "ORDER BY check_ms LIMIT 1",

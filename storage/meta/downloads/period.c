@@ -39,8 +39,6 @@ void download_gap_add(struct txn *t, const struct download_gap *gap)
 
 void download_reporters_lose(struct txn *t, int64_t node, int64_t now_ms)
 {
-    if (!txn_has(t, "download_record"))
-        return;
     /* In an old copy of the metadata, a stopped node may have run again. */
     struct sql *q = sql_query(
         t, "SELECT node, complete_ms FROM download_reporter WHERE ?1 = 0 OR (node = ?1 AND NOT stopped)",
@@ -103,8 +101,6 @@ struct download_period download_period_get(struct meta_reader *r, struct arena *
 {
     struct download_period period = { 0 };
 
-    if (!reader_has(r, "download_record"))
-        return period;
     period.is_shortened = download_history_is_shortened(r, now_ms);
     struct sql *q = sql_query(r, "SELECT value, max(value, (SELECT ifnull(min(complete_ms), 0) "
                                  "FROM download_reporter WHERE NOT stopped)) "

@@ -32,8 +32,6 @@ void downloaded_versions_each(struct meta_reader *r, const char *family, const c
 {
     struct arena a;
 
-    if (!reader_has(r, "download_record"))
-        return;
     arena_init(&a);
     const struct meta_format *rules = package_rules(&a, family, key);
     bool is_stem = rules->notation && rules != type_rules(family);
@@ -57,8 +55,6 @@ void downloaded_versions_each(struct meta_reader *r, const char *family, const c
 void downloaded_files_each(struct meta_reader *r, const char *family, const char *name,
                            void (*each)(const struct downloaded_version *version, void *arg), void *arg)
 {
-    if (!reader_has(r, "download_record"))
-        return;
     struct sql *q =
         sql_query(r, VERSIONS "WHERE family = ?1 AND (instr(path, ?2) OR instr(?2, key))", family, name);
     while (sql_row(q)) {
@@ -79,8 +75,6 @@ int64_t downloaded_version_id(struct meta_reader *r, int64_t repo_id, const char
 void download_versions_each(struct meta_reader *r, const char *family, const char *key,
                             void (*each)(const char *version, int64_t since_ms, void *arg), void *arg)
 {
-    if (!reader_has(r, "download_record"))
-        return;
     struct sql *q = sql_query(r,
                               "SELECT version, min(first_ms) FROM downloaded_version "
                               "WHERE family = ? AND key = ? AND proxied GROUP BY version",
@@ -92,8 +86,6 @@ void download_versions_each(struct meta_reader *r, const char *family, const cha
 
 int64_t download_used_since(struct meta_reader *r, const char *family, const char *key, const char *version)
 {
-    if (!reader_has(r, "download_record"))
-        return 0;
     return sql_number(r,
                       "SELECT min(first_ms) FROM downloaded_version "
                       "WHERE family = ? AND key = ? AND version = ? AND proxied",

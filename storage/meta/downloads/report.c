@@ -99,22 +99,6 @@ static int64_t version_put(struct txn *t, const json_t *download, int64_t first_
 
 /* --- downloads in words --- */
 
-/* Until the upgrade from 0.6.0 is finished, every node must be able to read the history. */
-static void row_put(struct txn *t, int64_t downloader_id, struct version_use use)
-{
-    check(sql_run(t,
-                  "UPDATE download_record SET first_ms = min(first_ms, ?), last_ms = max(last_ms, ?), "
-                  "count = count + ? WHERE version_id = ? AND downloader_id = ?",
-                  use.first_ms, use.last_ms, use.count, use.version_id, downloader_id) == OK);
-    if (sql_changes(t))
-        return;
-    check(sql_run(t,
-                  "INSERT INTO download_record (first_ms, last_ms, count, version_id, downloader_id) "
-                  "VALUES (?, ?, ?, ?, ?)",
-                  use.first_ms, use.last_ms, use.count, use.version_id, downloader_id) == OK);
-    download_rows_add(t, 1);
-}
-
 struct batch {
     int64_t downloader_id;
     struct version_set versions;
@@ -149,12 +133,8 @@ static json_t *downloads_put(const struct report *r, const json_t *downloads)
         if (!use.version_id)
             continue;
         int64_t downloader_id = downloader_put(t, download, r->with_addresses, use.last_ms);
-        if (txn_has(t, "download_batch")) {
-            download_version_keep(t, use.version_id);
-            version_set_add(&batch_of(txn_arena(t), &batches, downloader_id)->versions, use);
-        } else {
-            row_put(t, downloader_id, use);
-        }
+        download_version_keep(t, use.version_id);
+        version_set_add(&batch_of(txn_arena(t), &batches, downloader_id)->versions, use);
     }
     for (struct batch *b = batches; b; b = b->next)
         download_batch_add(t, b->downloader_id, version_set_pack(&b->versions, SLOT_SECOND));
@@ -211,7 +191,7 @@ enum err op_download_record(struct txn *t, const json_t *args, json_t **ret_resu
     if (dropped)
         loss_note(&r, json_array_get(dropped, 0), json_array_get(dropped, 1));
     /* After a restore or a day of silence, the node's ids may mean other versions. */
-    bool are_ids_valid = standing == REPORT_NEXT && txn_has(t, "download_batch");
+    bool are_ids_valid = standing == REPORT_NEXT;
     int64_t rows_before = download_rows_add(t, 0);
     json_array_foreach (sets, i, set)
         if (!are_ids_valid || !set_put(&r, set))

@@ -149,9 +149,7 @@ static void search_begin(struct download_search *s)
         s->filter.bits[w->version_id / 8] |= (uint8_t)(1 << w->version_id % 8);
         json_array_append_new(ids, json_integer(w->version_id));
     }
-    struct sql *q = reader_has(s->reader, "download_set")
-                        ? sql_read(s->reader, ROWS OF_VERSIONS BATCHES SETS "ORDER BY downloader_id")
-                        : sql_read(s->reader, ROWS OF_VERSIONS "ORDER BY downloader_id");
+    struct sql *q = sql_read(s->reader, ROWS OF_VERSIONS BATCHES SETS "ORDER BY downloader_id");
     sql_with(q, json_text(s->arena, ids));
     s->walk = walk_begin(s->arena, q, &s->filter);
 }
@@ -255,12 +253,8 @@ static void row_describe(struct meta_reader *r, const struct token_row *row, boo
 int64_t token_downloads_each(struct meta_reader *r, const char *token_id, int64_t offset, int64_t limit,
                              void (*each)(const struct token_download *download, void *arg), void *arg)
 {
-    if (!reader_has(r, "download_record"))
-        return 0;
     struct latest_rows latest = { .limit = (size_t)(offset + limit) };
-    struct sql *q = reader_has(r, "download_set")
-                        ? sql_read(r, ROWS OF_TOKEN BATCHES OF_TOKEN SETS OF_TOKEN NEWEST_FIRST)
-                        : sql_read(r, ROWS OF_TOKEN NEWEST_FIRST);
+    struct sql *q = sql_read(r, ROWS OF_TOKEN BATCHES OF_TOKEN SETS OF_TOKEN NEWEST_FIRST);
     struct arena a;
     int64_t total = 0;
 

@@ -27,8 +27,6 @@ enum { TRIM_FRACTION = 32 };
 /* Returns false if no batch has waited that long. */
 static bool oldest_batch_merge(struct txn *t, int64_t wait_ms)
 {
-    if (!txn_has(t, "download_batch"))
-        return false;
     struct sql *q = sql_query(t, DUE_BATCH, txn_now(t), wait_ms);
     bool is_due = sql_row(q);
     int64_t downloader_id = is_due ? sql_int(q, 0) : 0;
@@ -80,11 +78,8 @@ void download_version_keep(struct txn *t, int64_t version_id)
 
 static void version_release(struct txn *t, int64_t version_id)
 {
-    if (txn_has(t, "download_use")) {
-        struct sql *q = sql_query(t, "SELECT 1 FROM download_use WHERE version_id = ?", version_id);
-        if (sql_first_number(q))
-            return;
-    }
+    if (sql_exists(t, "SELECT 1 FROM download_use WHERE version_id = ?", version_id))
+        return;
     check(sql_run(t,
                   "DELETE FROM downloaded_version WHERE id = ?1 "
                   "AND NOT EXISTS (SELECT 1 FROM download_record WHERE version_id = ?1)",
@@ -106,13 +101,12 @@ static bool unused_versions_step(struct txn *t, int64_t before_ms)
 
 static bool unused_step(struct txn *t)
 {
-    bool has_sets = txn_has(t, "download_set");
-    int64_t oldest_ms = oldest_time(has_sets ? sql_txn(t, OLDEST_OF_ALL) : sql_txn(t, OLDEST_ROW));
+    int64_t oldest_ms = oldest_time(sql_txn(t, OLDEST_OF_ALL));
 
     return sql_run_repeatedly(
                t, "DELETE FROM downloader WHERE id = (SELECT id FROM downloader WHERE last_ms < ?)",
                oldest_ms) ||
-           (has_sets && unused_versions_step(t, versions_unused_before(oldest_ms, txn_settled(t))));
+           unused_versions_step(t, versions_unused_before(oldest_ms, txn_settled(t)));
 }
 
 /* --- limits --- */
@@ -149,7 +143,7 @@ static int64_t oldest_set_trim(struct txn *t, int64_t before_ms)
 static bool oldest_remove(struct txn *t, int64_t kept_ms, int64_t max_rows)
 {
     int64_t row_ms = oldest_time(sql_txn(t, OLDEST_ROW));
-    int64_t set_ms = txn_has(t, "download_set") ? oldest_time(sql_txn(t, OLDEST_SET)) : INT64_MAX;
+    int64_t set_ms = oldest_time(sql_txn(t, OLDEST_SET));
     int64_t oldest_ms = MIN(row_ms, set_ms);
     bool has_expired = oldest_ms < kept_ms;
 
@@ -190,8 +184,6 @@ static bool erasure_step(struct txn *t)
 
 void downloads_erase_user(struct txn *t, const char *user)
 {
-    if (!txn_has(t, "download_record"))
-        return;
     check(sql_run(t,
                   "INSERT INTO download_erasure (user, last_id) VALUES (?1, ?2) ON CONFLICT DO UPDATE SET "
                   "last_id = ?2",
@@ -203,11 +195,8 @@ void downloads_erase_user(struct txn *t, const char *user)
 
 bool download_sweep_due(struct meta_reader *r, int64_t settled_ms)
 {
-    if (!reader_has(r, "download_record"))
-        return false;
     const json_t *settings = setting_now(r, "downloads");
-    bool has_sets = reader_has(r, "download_set");
-    int64_t oldest_ms = oldest_time(has_sets ? sql_read(r, OLDEST_OF_ALL) : sql_read(r, OLDEST_ROW));
+    int64_t oldest_ms = oldest_time(sql_read(r, OLDEST_OF_ALL));
 
     /* The nodes' reports apply the limit of age too, so a sweep is needed only if they fall behind. */
     if (oldest_ms < download_oldest_kept_ms(settings, settled_ms) - DOWNLOAD_HEARTBEAT_MS)
@@ -219,8 +208,6 @@ bool download_sweep_due(struct meta_reader *r, int64_t settled_ms)
                               oldest_ms, arg_int(settings, "max_rows", DOWNLOAD_MAX_ROWS));
     if (sql_first_number(q))
         return true;
-    if (!has_sets)
-        return false;
     q = sql_query(r, "SELECT 1 FROM (" DUE_BATCH ") UNION ALL SELECT 1 FROM download_use WHERE used_ms < ?3",
                   clock_wall_ms(), (int64_t)MERGE_AFTER_MS, versions_unused_before(oldest_ms, settled_ms));
     return sql_first_number(q) != 0;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What other operations do to the record of downloads. Both functions accept an older schema. */
+/* What other operations do to the record of downloads. */
 #ifndef STORAGE_META_DOWNLOAD_WRITE_H
 #define STORAGE_META_DOWNLOAD_WRITE_H
 

@@ -12,11 +12,6 @@
 
 /* --- reading --- */
 
-bool agents_ready(struct meta_reader *r)
-{
-    return reader_has(r, FLEET_SCHEMA);
-}
-
 struct agent agent_from_row(struct sql *q, struct arena *a)
 {
     /* clang-format off */
@@ -73,8 +68,6 @@ struct agent *agent_list(struct meta_reader *r, struct arena *a, unsigned *ret_c
     struct agent *list = NULL;
 
     *ret_count = 0;
-    if (!agents_ready(r))
-        return NULL;
     struct sql *q = sql_read(r, SELECT_AGENTS "ORDER BY hostname");
     while (sql_row(q)) {
         list = arena_grow(a, list, *ret_count, sizeof *list);
@@ -275,8 +268,7 @@ enum err op_agent_delete(struct txn *t, const json_t *args, json_t **ret_result,
 /* The inventories stay, because their workloads are still there. */
 void agents_forget_account(struct txn *t, const char *account)
 {
-    if (txn_has(t, FLEET_SCHEMA))
-        check(sql_run(t, "UPDATE agent SET account = '' WHERE account = ?", account) == OK);
+    check(sql_run(t, "UPDATE agent SET account = '' WHERE account = ?", account) == OK);
 }
 
 /* --- agent.sweep --- */
@@ -289,8 +281,6 @@ void agents_forget_account(struct txn *t, const char *account)
 
 bool agent_sweep_due(struct meta_reader *r, int64_t now_ms, bool announces)
 {
-    if (!agents_ready(r))
-        return false;
     bool is_due = sql_exists(r,
                              "SELECT 1 FROM agent WHERE uuid IS NULL OR " IS_DATED_AHEAD
                              " OR (?3 AND " IS_NEWLY_OFFLINE ") "

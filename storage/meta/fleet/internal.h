@@ -9,7 +9,6 @@
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 
-#define FLEET_SCHEMA "agent"
 #define EVENT_KEPT_MS (90ll * 24 * 3600 * 1000)
 
 /* For the rows of workload_image, which also has the images of former uses. */

@@ -100,8 +100,7 @@ static struct image_need pause_of(struct workload_search *s)
 
 struct image_need image_retention_pause(struct meta_reader *r, struct arena *a)
 {
-    return agents_ready(r) ? pause_of(&(struct workload_search){ .reader = r, .arena = a })
-                           : (struct image_need){ 0 };
+    return pause_of(&(struct workload_search){ .reader = r, .arena = a });
 }
 
 /* Every pod of Kubernetes also runs the sandbox image, which no workload names. */
@@ -161,12 +160,11 @@ static struct image_need need_find(struct workload_search *s, int64_t repo_id, c
 struct image_need image_need_of(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                                 enum need_scope scope)
 {
-    struct image_need need = { 0 };
     struct arena scratch;
 
     arena_init(&scratch);
-    if (agents_ready(r))
-        need = need_find(&(struct workload_search){ .reader = r, .arena = &scratch }, repo_id, path, scope);
+    struct image_need need =
+        need_find(&(struct workload_search){ .reader = r, .arena = &scratch }, repo_id, path, scope);
     need = (struct image_need){ arena_strdup_or_null(a, need.detail), arena_strdup_or_null(a, need.summary) };
     arena_release(&scratch);
     return need;
@@ -195,8 +193,6 @@ struct image_need image_need_below(struct meta_reader *r, struct arena *a, int64
 enum err needed_image_refuses(struct txn *t, int64_t repo_id, const char *path, enum need_scope scope,
                               struct why *why)
 {
-    if (!txn_has(t, FLEET_SCHEMA))
-        return OK;
     struct image_need need =
         need_find(&(struct workload_search){ .reader = txn_reader(t), .txn = t, .arena = txn_arena(t) },
                   repo_id, path, scope);

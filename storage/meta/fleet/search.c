@@ -32,12 +32,7 @@ void workload_search_init(struct workload_search *s)
 {
     s->prefixes = json_in(s->arena, json_object());
     s->matches = json_in(s->arena, json_object());
-    s->is_idle = s->txn ? !txn_has(s->txn, FLEET_SCHEMA) : !agents_ready(s->reader);
-    if (s->is_idle)
-        return;
-    struct sql *q = sql_query(s->reader, "SELECT 1 FROM workload_image LIMIT 1");
-    s->is_idle = !sql_row(q);
-    sql_end(q);
+    s->is_idle = !sql_exists(s->reader, "SELECT 1 FROM workload_image LIMIT 1");
 }
 
 struct workload_search *workload_search_new(struct meta_reader *r, struct arena *a)

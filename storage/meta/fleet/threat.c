@@ -32,8 +32,6 @@ int64_t workload_threats_count(struct meta_reader *r, int64_t agent_id)
 
 uint64_t workload_threats_stamp(struct meta_reader *r)
 {
-    if (!agents_ready(r))
-        return 0;
     struct sql *q =
         sql_query(r, "SELECT json_array(count(*), sum(revision), (SELECT max(id) FROM tag_change), "
                      "(SELECT max(version) FROM agent_policy)), count(*) FROM agent "

@@ -355,8 +355,6 @@ void alias_reveal(struct txn *t)
 {
     struct arena *a = txn_arena(t);
 
-    if (!stores_are_counted(t))
-        return;
     struct sql *q = sql_txn(t, "SELECT repo, name FROM storage_alias s WHERE deleted_ms IS NOT NULL "
                                "AND name IS NOT (SELECT storage FROM repository WHERE id = s.repo)");
     while (sql_row(q)) {

@@ -15,7 +15,7 @@
 
 void stats_add(struct txn *t, int64_t repo_id, int64_t artifacts, int64_t bytes)
 {
-    if ((!artifacts && !bytes) || !txn_has(t, "repository_stats"))
+    if ((!artifacts && !bytes))
         return;
     check(!sql_do(t,
                   "INSERT INTO repository_stats (repo_id, artifact_count, bytes) VALUES (?, ?, ?) "
@@ -27,8 +27,7 @@ void stats_add(struct txn *t, int64_t repo_id, int64_t artifacts, int64_t bytes)
 
 void stats_drop(struct txn *t, int64_t repo_id)
 {
-    if (txn_has(t, "repository_stats"))
-        check(!sql_do(t, "DELETE FROM repository_stats WHERE repo_id = ?", "i", repo_id));
+    check(!sql_do(t, "DELETE FROM repository_stats WHERE repo_id = ?", "i", repo_id));
     usage_drop(t, repo_id);
 }
 

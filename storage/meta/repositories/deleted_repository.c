@@ -21,8 +21,6 @@
 
 int64_t deleted_repository_deletion(struct meta_reader *r, int64_t repo_id)
 {
-    if (!reader_has(r, DELETION_SCHEMA))
-        return 0;
     return sql_number(r, "SELECT deletion_id FROM deleted_repository WHERE repo_id = ?", repo_id);
 }
 
@@ -58,8 +56,6 @@ enum err deleted_repository_storage_check(struct meta_reader *r, int64_t repo_id
 
 int64_t deleted_repositories_in_storage(struct meta_reader *r, const char *name)
 {
-    if (!reader_has(r, DELETION_SCHEMA))
-        return 0;
     return sql_number(
         r,
         "SELECT count(*) FROM deleted_repository k LEFT JOIN store_usage u ON u.store = ?1 "
@@ -73,7 +69,7 @@ bool deleted_repository_keep(struct txn *t, int64_t repo_id)
 {
     const struct keeping *keeping = keeping_of(t, repo_id);
 
-    if (!keeping->period_ms || !txn_has(t, DELETION_SCHEMA))
+    if (!keeping->period_ms)
         return false;
     int64_t id = deletion_begin(t, repo_id, NULL);
     check(sql_run(t, "UPDATE deletion SET is_of_repository = true WHERE id = ?", id) == OK);

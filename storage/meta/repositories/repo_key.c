@@ -30,7 +30,7 @@ const char *repo_key_aad(struct arena *a, int64_t repo_id, const char *id)
 
 void repo_keys_drop(struct txn *t, int64_t repo_id)
 {
-    (void)sql_do(t, "DELETE FROM repo_key WHERE repo_id = ?", "i", repo_id); /* older schemas have none */
+    check(sql_do(t, "DELETE FROM repo_key WHERE repo_id = ?", "i", repo_id) == OK);
 }
 
 /* --- operations --- */

@@ -21,9 +21,9 @@
 #define COLUMNS "state, epoch, takeover, marker, previous, rival"
 #define OF_CLAIM " FROM storage_claim WHERE store = ? AND subject = ? AND alias_created_ms = ?"
 
-bool storage_claims_available(struct meta_reader *r)
+bool storage_claims_exist(struct meta_reader *r)
 {
-    return reader_has(r, "storage_claim");
+    return sql_exists(r, "SELECT 1 FROM storage_claim");
 }
 
 static void record_read(struct meta_reader *r, struct storage_claim *claim)
@@ -61,8 +61,7 @@ bool storage_claim_get(struct meta_reader *r, const char *store, enum claim_subj
     struct sql *q = sql_query(r, "SELECT 1 FROM blob WHERE store = ? LIMIT 1", store);
     ret->has_artifacts = sql_row(q);
     sql_end(q);
-    if (storage_claims_available(r))
-        record_read(r, ret);
+    record_read(r, ret);
     return true;
 }
 
@@ -72,8 +71,7 @@ unsigned storage_claim_list(struct meta_reader *r, struct arena *a, struct stora
     unsigned store_count = 0, count = 0;
 
     *ret = NULL;
-    if (storage_claims_available(r))
-        alias_stores(r, a, &stores, &store_count);
+    alias_stores(r, a, &stores, &store_count);
     for (unsigned i = 0; i < store_count; i++) {
         for (enum claim_subject subject = CLAIM_ARTIFACTS; subject <= CLAIM_BACKUPS; subject++) {
             struct storage_claim claim;

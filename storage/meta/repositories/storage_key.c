@@ -85,7 +85,7 @@ static void key_make_newest(struct txn *t, const char *digest)
 void storage_key_replaced(struct txn *t, const char *store, const json_t *before, const json_t *after,
                           bool is_from_settings)
 {
-    if (!before || strcmp(store, DEFAULT_STORAGE) != 0 || !txn_has(t, "storage_key"))
+    if (!before || strcmp(store, DEFAULT_STORAGE) != 0)
         return;
     const char *old_digest = config_digest(t, before), *new_digest = config_digest(t, after);
     if (strcmp(old_digest, new_digest) == 0)

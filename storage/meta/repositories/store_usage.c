@@ -1,21 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Counts the files of each repository in each store, so that neither a list of storages nor the deletion of
  * one reads all files. Also counts the files with equal bytes in each hosted docker repository, whose size
- * includes a shared layer only once, and the files of each package (pantera/meta/artifacts/package_usage.h).
- *
- * After an upgrade, rewrites count the existing rows in the order of their keys. Meanwhile an operation
- * counts only the rows that the rewrite has passed, because the rewrite will find the others. */
+ * includes a shared layer only once, and the files of each package (pantera/meta/artifacts/package_usage.h). */
 #include "pantera/meta/repositories/store_usage.h"
 
 #include "storage/meta/artifacts/deletion.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
-#define COUNTING "SELECT 1 FROM rewrite WHERE name IN ('count of files', 'count of deleted files')"
 #define IS_HOSTED "r.type NOT LIKE '%-proxy' AND r.type NOT LIKE '%-group'"
-/* The position of a rewrite is a key in SQL literals: 12,'it''s/a/path'. */
-#define AFTER_NUMBER "CAST(after AS INTEGER)"
-#define AFTER_PATH "replace(substr(substr(after, 1, length(after) - 1), instr(after, ',') + 2), '''''', '''')"
 
 /* --- reading --- */
 
@@ -40,29 +33,24 @@ static void deleted_usage_add(struct meta_reader *r, const char *store, struct s
     sql_end(q);
 }
 
-bool store_usage_get(struct meta_reader *r, const char *store, struct store_usage *ret)
+struct store_usage store_usage_get(struct meta_reader *r, const char *store)
 {
-    if (!reader_has(r, "store_usage"))
-        return false;
     struct sql *q = sql_query(r,
-                              "SELECT sum(files), sum(bytes), EXISTS (" COUNTING ") FROM store_usage u "
+                              "SELECT sum(files), sum(bytes) FROM store_usage u "
                               "CROSS JOIN repository r ON r.id = u.repo_id WHERE u.store = ?",
                               store);
-    bool is_counted = sql_row(q) && !sql_int(q, 2);
-    if (is_counted)
-        *ret = (struct store_usage){ .files = sql_int(q, 0), .bytes = sql_int(q, 1) };
+
+    check(sql_row(q));
+    struct store_usage usage = { .files = sql_int(q, 0), .bytes = sql_int(q, 1) };
     sql_end(q);
-    if (is_counted && reader_has(r, DELETION_SCHEMA))
-        deleted_usage_add(r, store, ret);
-    return is_counted;
+    deleted_usage_add(r, store, &usage);
+    return usage;
 }
 
 struct store_usage store_spare_get(struct meta_reader *r, const char *store)
 {
     struct store_usage spare = { 0 };
 
-    if (!reader_has(r, DELETION_SCHEMA))
-        return spare;
     struct sql *q =
         sql_query(r,
                   "SELECT sum(files), sum(bytes) FROM (SELECT files, bytes FROM deletion_usage u "
@@ -78,9 +66,9 @@ struct store_usage store_spare_get(struct meta_reader *r, const char *store)
 
 bool store_is_spare(struct meta_reader *r, const char *store)
 {
-    struct store_usage all;
+    int64_t files = store_usage_get(r, store).files;
 
-    return store_usage_get(r, store, &all) && all.files > 0 && all.files == store_spare_get(r, store).files;
+    return files > 0 && files == store_spare_get(r, store).files;
 }
 
 struct store_usage repository_usage_get(struct meta_reader *r, int64_t repo_id)
@@ -92,8 +80,6 @@ struct store_usage repository_usage_get(struct meta_reader *r, int64_t repo_id)
     if (sql_row(q))
         usage = (struct store_usage){ .files = sql_int(q, 0), .bytes = sql_int(q, 1) };
     sql_end(q);
-    if (!reader_has(r, DELETION_SCHEMA))
-        return usage;
     q = sql_query(r, "SELECT sum(files), sum(bytes) FROM deletion_usage WHERE repo_id = ?", repo_id);
     if (sql_row(q)) {
         usage.deleted_files = sql_int(q, 0);
@@ -110,8 +96,6 @@ int64_t repository_quota(struct meta_reader *r, int64_t repo_id)
 
 int64_t deleted_repositories_size(struct meta_reader *r)
 {
-    if (!reader_has(r, DELETION_SCHEMA))
-        return 0;
     return sql_number(r, "SELECT sum(d.bytes + (SELECT ifnull(sum(bytes), 0) FROM deletion_usage "
                          "WHERE repo_id = k.repo_id)) FROM deleted_repository k "
                          "CROSS JOIN deletion d ON d.id = k.deletion_id");
@@ -127,31 +111,20 @@ bool repository_has_files(struct meta_reader *r, int64_t repo_id)
 
 /* --- for operations --- */
 
-#define COUNTED_FILE(rewrite)                                                                                \
-    " WHERE repo_id = ?1 AND path = ?2 "                                                                     \
-    "AND NOT EXISTS (SELECT 1 FROM rewrite WHERE name = '" rewrite "' "                                      \
-    "AND (after IS NULL OR (?1, ?2) > (" AFTER_NUMBER ", " AFTER_PATH ")))"
-#define FILE_COUNT(view, rewrite)                                                                            \
-    "INSERT INTO " view " SELECT repo_id, blob_id, ?3 FROM artifact" COUNTED_FILE(rewrite)
-#define PACKAGE_COUNT                                                                                        \
-    "INSERT INTO package_usage_change SELECT *, ?3 "                                                         \
-    "FROM package_file" COUNTED_FILE("sizes of packages")
+#define OF_FILE " WHERE repo_id = ?1 AND path = ?2"
+#define FILE_COUNT(view) "INSERT INTO " view " SELECT repo_id, blob_id, ?3 FROM artifact" OF_FILE
+#define PACKAGE_COUNT "INSERT INTO package_usage_change SELECT *, ?3 FROM package_file" OF_FILE
 
 void store_count_file(struct txn *t, int64_t repo_id, const char *path, int64_t change)
 {
-    if (txn_has(t, "store_usage"))
-        check(sql_run(t, FILE_COUNT("store_usage_change", "count of files"), repo_id, path, change) == OK);
-    if (txn_has(t, "repository_blob"))
-        check(sql_run(t, FILE_COUNT("repository_blob_change", "count of shared layers"), repo_id, path,
-                      change) == OK);
-    if (txn_has(t, "package_usage"))
-        check(sql_run(t, PACKAGE_COUNT, repo_id, path, change) == OK);
+    check(sql_run(t, FILE_COUNT("store_usage_change"), repo_id, path, change) == OK);
+    check(sql_run(t, FILE_COUNT("repository_blob_change"), repo_id, path, change) == OK);
+    check(sql_run(t, PACKAGE_COUNT, repo_id, path, change) == OK);
 }
 
 void package_date_changed(struct txn *t, int64_t repo_id, const char *path)
 {
-    if (txn_has(t, "package_usage"))
-        check(sql_run(t, PACKAGE_COUNT, repo_id, path, 0) == OK);
+    check(sql_run(t, PACKAGE_COUNT, repo_id, path, 0) == OK);
 }
 
 bool package_usage_forget(struct txn *t, int64_t repo_id)
@@ -195,40 +168,20 @@ static void deletion_store_count(struct txn *t, int64_t id, int64_t change)
 
 void store_count_deleted(struct txn *t, int64_t id, int64_t change)
 {
-    if (txn_has(t, DELETION_SCHEMA)) {
-        deletion_usage_count(t, id, change);
-        deletion_store_count(t, id, change);
-    }
-    if (txn_has(t, "store_usage"))
-        check(sql_run(t,
-                      "INSERT INTO store_usage_change SELECT repo_id, blob_id, ?2 FROM deleted_artifact "
-                      "WHERE id = ?1 AND NOT EXISTS (SELECT 1 FROM rewrite "
-                      "WHERE name = 'count of deleted files' AND (after IS NULL OR ?1 > " AFTER_NUMBER "))",
-                      id, change) == OK);
+    deletion_usage_count(t, id, change);
+    deletion_store_count(t, id, change);
+    check(sql_run(t,
+                  "INSERT INTO store_usage_change SELECT repo_id, blob_id, ?2 FROM deleted_artifact "
+                  "WHERE id = ?1",
+                  id, change) == OK);
 }
-
-bool stores_are_counted(struct txn *t)
-{
-    return txn_has(t, "store_usage") && !sql_exists(t, COUNTING);
-}
-
-#define HOLDER_AMONG(table)                                                                                  \
-    "SELECT r.name FROM blob b CROSS JOIN " table " f ON f.blob_id = b.id "                                  \
-    "CROSS JOIN repository r ON r.id = f.repo_id WHERE b.store = ?1 AND " IS_HOSTED
 
 const char *store_needed_by(struct txn *t, const char *store)
 {
-    struct sql *q;
-
-    if (stores_are_counted(t) && txn_has(t, DELETION_SCHEMA))
-        q = sql_txn(t, "SELECT r.name FROM store_usage u CROSS JOIN repository r ON r.id = u.repo_id "
-                       "LEFT JOIN deletion_usage d ON d.store = u.store AND d.repo_id = u.repo_id "
-                       "AND " KEEPS_BY_DEFAULT("r") " WHERE u.store = ?1 AND u.files > ifnull(d.files, 0) "
-                                                    "AND " IS_HOSTED);
-    else if (stores_are_counted(t))
-        q = sql_txn(t, "SELECT r.name FROM store_usage u CROSS JOIN repository r ON r.id = u.repo_id "
-                       "WHERE u.store = ?1 AND " IS_HOSTED);
-    else
-        q = sql_txn(t, HOLDER_AMONG("artifact") " UNION ALL " HOLDER_AMONG("deleted_artifact"));
-    return sql_first_text(sql_with(q, store), txn_arena(t));
+    return sql_text(
+        t, txn_arena(t),
+        "SELECT r.name FROM store_usage u CROSS JOIN repository r ON r.id = u.repo_id "
+        "LEFT JOIN deletion_usage d ON d.store = u.store AND d.repo_id = u.repo_id "
+        "AND " KEEPS_BY_DEFAULT("r") " WHERE u.store = ?1 AND u.files > ifnull(d.files, 0) AND " IS_HOSTED,
+        store);
 }

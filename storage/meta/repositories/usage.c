@@ -6,7 +6,6 @@
 #include "storage/meta/sql.h"
 
 enum { HOUR_MS = 3600000, KEEP_HOURS = 8 * 24 };
-#define FIRST_BAD_SCHEMA "evicted_file" /* The same migration adds upstream_first_bad_ms. */
 
 static void hour_add(struct txn *t, const json_t *use)
 {
@@ -25,11 +24,10 @@ static void hour_add(struct txn *t, const json_t *use)
                    txn_now(t) / HOUR_MS, arg_int(use, "requests", 0), arg_int(use, "bytes_out", 0),
                    arg_int(use, "hits", 0), arg_int(use, "misses", 0), arg_int(use, "blocked", 0),
                    arg_int(use, "good_ms", 0), arg_int(use, "bad_ms", 0), id));
-    if (txn_has(t, FIRST_BAD_SCHEMA))
-        check(!sql_run(t,
-                       "UPDATE repository_hour SET upstream_first_bad_ms = upstream_bad_ms WHERE repo_id = ? "
-                       "AND hour = ? AND ifnull(upstream_first_bad_ms, 0) <= upstream_good_ms",
-                       id, txn_now(t) / HOUR_MS));
+    check(!sql_run(t,
+                   "UPDATE repository_hour SET upstream_first_bad_ms = upstream_bad_ms WHERE repo_id = ? "
+                   "AND hour = ? AND ifnull(upstream_first_bad_ms, 0) <= upstream_good_ms",
+                   id, txn_now(t) / HOUR_MS));
     check(!sql_run(t, "DELETE FROM repository_hour WHERE repo_id = ? AND hour < ?", id,
                    txn_settled(t) / HOUR_MS - KEEP_HOURS));
 }
@@ -39,8 +37,6 @@ void usage_store(struct txn *t, int64_t node, const json_t *args)
     const json_t *disk = json_object_get(args, "disk"), *use;
     size_t i;
 
-    if (!txn_has(t, "repository_hour")) /* during an upgrade */
-        return;
     json_array_foreach (json_object_get(args, "repositories"), i, use)
         hour_add(t, use);
     if (disk)
@@ -50,15 +46,12 @@ void usage_store(struct txn *t, int64_t node, const json_t *args)
 
 void usage_drop(struct txn *t, int64_t repo_id)
 {
-    if (txn_has(t, "repository_hour"))
-        check(!sql_run(t, "DELETE FROM repository_hour WHERE repo_id = ?", repo_id));
+    check(!sql_run(t, "DELETE FROM repository_hour WHERE repo_id = ?", repo_id));
 }
 
 void usage_add_up(struct meta_reader *r, int64_t repo_id, int64_t first_hour, int64_t width, unsigned count,
                   struct usage *sums)
 {
-    if (!reader_has(r, "repository_hour"))
-        return;
     struct sql *q = sql_query(r,
                               "SELECT hour, requests, bytes_out, hits, misses, blocked FROM repository_hour "
                               "WHERE repo_id = ? AND hour >= ? AND hour < ?",
@@ -78,8 +71,6 @@ enum upstream_health usage_upstream(struct meta_reader *r, int64_t repo_id, int6
 {
     enum upstream_health health = UPSTREAM_NOT_ASKED;
 
-    if (!reader_has(r, "repository_hour"))
-        return health;
     struct sql *q =
         sql_query(r,
                   "SELECT upstream_good_ms, upstream_bad_ms FROM repository_hour WHERE repo_id = ? "
@@ -96,8 +87,6 @@ enum upstream_health usage_upstream(struct meta_reader *r, int64_t repo_id, int6
 
 int64_t usage_upstream_fails_since(struct meta_reader *r, int64_t repo_id)
 {
-    if (!reader_has(r, FIRST_BAD_SCHEMA))
-        return 0;
     return sql_number(
         r,
         "SELECT min(upstream_first_bad_ms) FROM repository_hour WHERE repo_id = ?1 AND "
@@ -117,8 +106,6 @@ int64_t usage_packages(struct meta_reader *r, int64_t repo_id, int64_t most)
 
 bool usage_disk(struct meta_reader *r, int64_t node, int64_t *ret_free_bytes, int64_t *ret_size_bytes)
 {
-    if (!reader_has(r, "node_disk"))
-        return false;
     struct sql *q = sql_query(r, "SELECT free_bytes, size_bytes FROM node_disk WHERE node = ?", node);
     bool found = sql_row(q);
     if (found) {

@@ -6,7 +6,6 @@
  * rule in rules.def has a query that finds restrictions, and the statements that apply one. `undone` collects
  * a sentence for each. A run that only lists makes the same changes and rolls them back, so both kinds of run
  * report the same. */
-#include "pantera/base/release.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/repositories/format.h"
@@ -19,7 +18,6 @@ enum { STATEMENTS_MAX = 5, NO_FORK = -1 };
 static const struct restriction_rule {
     const char *table, *find, *apply[STATEMENTS_MAX];
     meta_op *operation;
-    int schema, newest_schema;
     bool can_lock_out, across_forks;
 } rules[] = {
 #define RULE(name, ...) { .table = name, __VA_ARGS__ },
@@ -185,35 +183,17 @@ static enum err copies_open(struct txn *t, const char *path, const char *newest_
     return OK;
 }
 
-static void schemas_read(struct txn *t, int *ret_common, int *ret_newest)
-{
-    struct sql *q = sql_query(t, "SELECT min(o.value + 0, n.value + 0), n.value + 0 FROM local_state o "
-                                 "JOIN newest.local_state n USING (name) WHERE name = 'schema'");
-    bool found = sql_row(q);
-
-    *ret_common = found ? (int)sql_int(q, 0) : 0;
-    *ret_newest = found ? (int)sql_int(q, 1) : 0;
-    sql_end(q);
-}
-
 static enum err rules_carry(struct txn *t, bool applies, json_t *undone, struct why *why)
 {
     sqlite3 *db = t->connection->db;
-    int schema, newest_schema;
     int64_t fork_ms = fork_time(t);
     enum err e = OK;
 
-    schemas_read(t, &schema, &newest_schema);
-    if (schema < V0_2) /* the first release with backups */
-        return fail(why, ERR_NOT_IMPLEMENTED,
-                    "cannot list the later changes that this restore would undo: schema %d is too old",
-                    schema);
     check(sqlite3_create_function(db, "fork_ms", 0, SQLITE_UTF8, &fork_ms, sql_fork_ms, NULL, NULL) ==
           SQLITE_OK);
     connection_exec(db, "BEGIN");
     for (size_t i = 0; e == OK && i < sizeof rules / sizeof *rules; i++)
-        if (rules[i].schema <= schema && rules[i].newest_schema <= newest_schema &&
-            (fork_ms == NO_FORK || rules[i].across_forks))
+        if (fork_ms == NO_FORK || rules[i].across_forks)
             e = rule_carry(t, &rules[i], undone, why);
     if (e != OK || !applies)
         return e; /* closing the connection rolls back */

@@ -32,20 +32,19 @@ static json_t *properties_read(struct sql *q, int64_t repo_id, const char *path)
 
 json_t *properties_get(struct meta_reader *r, int64_t repo_id, const char *path)
 {
-    return reader_has(r, "property") ? properties_read(sql_read(r, OF_FILE), repo_id, path) : json_object();
+    return properties_read(sql_read(r, OF_FILE), repo_id, path);
 }
 
 /* --- properties follow their file --- */
 
 void properties_drop(struct txn *t, int64_t repo_id, const char *path)
 {
-    if (txn_has(t, "property"))
-        check(!sql_run(t, "DELETE FROM property WHERE repo_id = ? AND path = ?", repo_id, path));
+    check(!sql_run(t, "DELETE FROM property WHERE repo_id = ? AND path = ?", repo_id, path));
 }
 
 void properties_drop_or_defer(struct txn *t, int64_t repo_id, const char *path)
 {
-    if (!txn_spent(t) || !txn_has(t, "property_orphan")) {
+    if (!txn_spent(t)) {
         properties_drop(t, repo_id, path);
         return;
     }
@@ -80,15 +79,11 @@ bool properties_sweep(struct txn *t)
 
 bool properties_sweep_due(struct meta_reader *r)
 {
-    if (!reader_has(r, "property_orphan"))
-        return false;
     return sql_exists(r, "SELECT 1 FROM property_orphan LIMIT 1");
 }
 
 void properties_copy(struct txn *t, int64_t from_repo, const char *from, int64_t to_repo, const char *to)
 {
-    if (!txn_has(t, "property"))
-        return;
     check(!sql_run(t,
                    "DELETE FROM property WHERE repo_id = ?3 AND path = ?4 "
                    "AND key IN (SELECT key FROM property WHERE repo_id = ?1 AND path = ?2)",
@@ -100,14 +95,13 @@ void properties_copy(struct txn *t, int64_t from_repo, const char *from, int64_t
 
 void properties_forget(struct txn *t, int64_t deleted_id)
 {
-    if (txn_has(t, "property"))
-        check(!sql_run(t,
-                       "DELETE FROM property WHERE (repo_id, path) = (SELECT repo_id, path "
-                       "FROM deleted_artifact d WHERE id = ? AND NOT EXISTS (SELECT 1 FROM artifact a "
-                       "WHERE a.repo_id = d.repo_id AND a.path = d.path) AND NOT EXISTS (SELECT 1 "
-                       "FROM deleted_artifact n WHERE n.repo_id = d.repo_id AND n.path = d.path "
-                       "AND n.id > d.id))",
-                       deleted_id));
+    check(!sql_run(t,
+                   "DELETE FROM property WHERE (repo_id, path) = (SELECT repo_id, path "
+                   "FROM deleted_artifact d WHERE id = ? AND NOT EXISTS (SELECT 1 FROM artifact a "
+                   "WHERE a.repo_id = d.repo_id AND a.path = d.path) AND NOT EXISTS (SELECT 1 "
+                   "FROM deleted_artifact n WHERE n.repo_id = d.repo_id AND n.path = d.path "
+                   "AND n.id > d.id))",
+                   deleted_id));
 }
 
 /* --- property.change --- */
@@ -270,7 +264,7 @@ static json_t *audited_state(struct txn *t, const json_t *args, bool after)
 {
     const char *path = arg_text(args, "path");
 
-    if (!path || !txn_has(t, "property"))
+    if (!path)
         return NULL;
     if (!json_is_true(json_object_get(args, "recursive")))
         return json_pack("{s:o}", "properties",

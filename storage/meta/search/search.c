@@ -325,7 +325,7 @@ void search_repos(struct meta_reader *r, struct arena *a, struct search_repo **r
     q = sql_read(r, "SELECT 1 FROM repo_sweep LIMIT 1");
     *ret_whole = !sql_row(q);
     sql_end(q);
-    if (reader_has(r, "deleted_repository") && sql_exists(r, "SELECT 1 FROM deleted_repository"))
+    if (sql_exists(r, "SELECT 1 FROM deleted_repository"))
         *ret_whole = false;
     q = sql_read(r, "SELECT id, name, type FROM repository ORDER BY name");
     while (sql_row(q)) {

@@ -44,23 +44,19 @@ struct waiting {
     "INSERT INTO " index " (rowid, name, version, path, starts_name, starts_version, repo) "                 \
     "SELECT * FROM local_search_text WHERE doc > ? AND doc <= ?"
 
-/* False: this schema has no index yet. */
-static bool state_read(struct txn *t, struct state *ret)
+static void state_read(struct txn *t, struct state *ret)
 {
     struct sql *q = sql_txn(t, "SELECT active, phase, cursor, generation, coalesce((SELECT value ->> "
                                "'generation' FROM setting WHERE name = 'internal.search'), 0) "
                                "FROM local_search_state");
-    bool found = sql_row(q);
 
-    if (found) {
-        ret->active = (int)sql_int(q, 0) & 1;
-        snprintf(ret->phase, sizeof ret->phase, "%s", sql_str(q, 1, NULL));
-        ret->cursor = sql_int(q, 2);
-        ret->generation = sql_int(q, 3);
-        ret->wanted = sql_int(q, 4);
-    }
+    check(sql_row(q));
+    ret->active = (int)sql_int(q, 0) & 1;
+    snprintf(ret->phase, sizeof ret->phase, "%s", sql_str(q, 1, NULL));
+    ret->cursor = sql_int(q, 2);
+    ret->generation = sql_int(q, 3);
+    ret->wanted = sql_int(q, 4);
     sql_end(q);
-    return found;
 }
 
 static void phase_set(struct txn *t, const char *phase)
@@ -114,7 +110,7 @@ static void stale_documents_replace(struct txn *t)
         "DELETE FROM local_search_stale",
     };
 
-    if (!txn_has(t, "local_search_stale") || !sql_exists(t, "SELECT 1 FROM local_search_stale LIMIT 1"))
+    if (!sql_exists(t, "SELECT 1 FROM local_search_stale LIMIT 1"))
         return;
     for (size_t i = 0; i < sizeof statements / sizeof *statements; i++)
         check(!sql_do(t, statements[i], ""));
@@ -136,11 +132,10 @@ static int64_t documents_add(struct txn *t, int index, int64_t after, int64_t li
     if (!last)
         return 0;
     check(!sql_do(t, index ? ADD_TO("local_search_b") : ADD_TO("local_search_a"), "ii", after, last));
-    if (txn_has(t, "local_search_name"))
-        check(!sql_do(t,
-                      "INSERT INTO local_search_name (name) SELECT name FROM artifact "
-                      "WHERE doc > ? AND doc <= ? ON CONFLICT DO NOTHING",
-                      "ii", after, last));
+    check(!sql_do(t,
+                  "INSERT INTO local_search_name (name) SELECT name FROM artifact "
+                  "WHERE doc > ? AND doc <= ? ON CONFLICT DO NOTHING",
+                  "ii", after, last));
     return last;
 }
 
@@ -201,8 +196,7 @@ static bool build_step(struct txn *t, const struct state *s)
         return false;
     }
     check(!sql_do(t, "UPDATE local_search_state SET active = 1 - active", ""));
-    if (txn_has(t, "local_search_reach"))
-        check(!sql_do(t, "UPDATE local_search_state SET indexed = cursor", ""));
+    check(!sql_do(t, "UPDATE local_search_state SET indexed = cursor", ""));
     return true;
 }
 
@@ -230,7 +224,8 @@ bool search_build_once(struct connection *c)
     struct txn t = { .connection = c };
     struct state s;
 
-    if (!state_read(&t, &s) || (strcmp(s.phase, "idle") == 0 && s.wanted <= s.generation))
+    state_read(&t, &s);
+    if (strcmp(s.phase, "idle") == 0 && s.wanted <= s.generation)
         return false;
     wal_begin(c);
     step(&t, &s);
@@ -256,8 +251,7 @@ enum err op_search_reindex(struct txn *t, const json_t *args, json_t **ret_resul
     struct state s;
     char value[64];
 
-    if (!state_read(t, &s))
-        return schema_too_old(why);
+    state_read(t, &s);
     snprintf(value, sizeof value, "{\"generation\":%lld}", (long long)s.wanted + 1);
     check(!sql_do(t,
                   "INSERT INTO setting (name, value, updated_ms, updated_by) VALUES "

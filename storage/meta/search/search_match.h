@@ -62,8 +62,7 @@ struct search_source {
     const char *name_ids;
     bool few_artifacts; /* These names have so few artifacts that a scan can sort them. */
 };
-/* Error: UNAVAILABLE, if the schema has no index yet. */
-enum err search_source_open(struct search_source *s, struct arena *a, struct why *why);
+void search_source_open(struct search_source *s, struct arena *a);
 
 struct search_scan {
     const struct search_source *source;

@@ -44,8 +44,6 @@ enum err search_properties_take(struct meta_reader *r, struct arena *a, const st
     *ret = (struct search_properties){ .arena = a };
     if (!(terms_of(*root) & PROPERTY_TERMS))
         return OK;
-    if (!reader_has(r, "property"))
-        return schema_too_old(why);
     if (!divide(ret, *root, &rest))
         return fail(why, ERR_BAD_REQUEST,
                     "property filters can only be combined with other terms using AND, "

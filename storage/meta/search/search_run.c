@@ -394,9 +394,8 @@ enum err search_run(struct meta_reader *reader, struct arena *a, const struct se
     if (q->facets)
         ret->repo_counts = arena_alloc(a, (q->repo_count + 1) * sizeof *ret->repo_counts);
     sql_snapshot_begin(reader);
-    e = search_source_open(&r.source, a, why);
-    if (!e)
-        e = find(&r, why);
+    search_source_open(&r.source, a);
+    e = find(&r, why);
     if (!e) {
         count_more(&r);
         if (q->labels)

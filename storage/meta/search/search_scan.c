@@ -89,8 +89,6 @@ static const struct search_repo *entry_within(const struct search_source *s, con
 
 static int64_t last_indexed(struct meta_reader *r)
 {
-    if (!reader_has(r, "local_search_reach"))
-        return INT64_MAX - 1; /* the triggers of an older schema add each document at once */
     struct sql *q = sql_read(r, "SELECT indexed FROM local_search_state");
     check(sql_row(q));
     int64_t doc = sql_int(q, 0);
@@ -119,16 +117,14 @@ static void find_few_names(struct search_source *s, struct arena *a)
     sql_end(q);
 }
 
-enum err search_source_open(struct search_source *s, struct arena *a, struct why *why)
+void search_source_open(struct search_source *s, struct arena *a)
 {
     struct sql *q = sql_read(s->reader, "SELECT active, documents, (SELECT max(doc) FROM artifact) "
                                         "FROM local_search_state");
-    bool found = sql_row(q);
 
-    if (found) {
-        s->active = (int)sql_int(q, 0) & 1;
-        s->recent = sql_int(q, 1) > SEARCH_RECENT ? sql_int(q, 2) - SEARCH_RECENT : 0;
-    }
+    check(sql_row(q));
+    s->active = (int)sql_int(q, 0) & 1;
+    s->recent = sql_int(q, 1) > SEARCH_RECENT ? sql_int(q, 2) - SEARCH_RECENT : 0;
     sql_end(q);
     s->indexed = last_indexed(s->reader);
     check(!sql_do(&(struct txn){ .connection = &s->reader->connection }, CREATE_ALONE, ""));
@@ -136,9 +132,8 @@ enum err search_source_open(struct search_source *s, struct arena *a, struct why
     for (unsigned i = 0; i < s->query->repo_count; i++)
         s->by_id[i] = &s->query->repos[i];
     qsort(s->by_id, s->query->repo_count, sizeof *s->by_id, by_id_and_place);
-    if (found && s->match.names && reader_has(s->reader, "local_search_name"))
+    if (s->match.names)
         find_few_names(s, a);
-    return found ? OK : schema_too_old(why);
 }
 
 static void documents_open(struct search_scan *scan, int64_t after)
@@ -188,8 +183,6 @@ bool search_scan_names(struct search_scan *ret, const struct search_source *s, b
                        struct search_place after)
 {
     *ret = (struct search_scan){ .source = s, .whole = true, .descending = descending };
-    if (!reader_has(s->reader, "artifact_by_folded_name"))
-        return false;
     ret->rows = sql_read(s->reader, descending ? NAMES DOWNWARDS : NAMES UPWARDS);
     sql_bind(ret->rows, "si", key_to_start_behind(after, descending), after.doc);
     return true;
@@ -286,8 +279,6 @@ void search_scan_labels(struct search_scan *ret, const struct search_source *s, 
                         int64_t after)
 {
     *ret = (struct search_scan){ .source = s, .descending = descending };
-    if (!reader_has(s->reader, "import_label"))
-        return;
     if (descending && !after)
         after = INT64_MAX;
     ret->rows =
@@ -299,7 +290,7 @@ void search_scan_summaries(struct search_scan *ret, const struct search_source *
                            int64_t after)
 {
     *ret = (struct search_scan){ .source = s, .descending = descending };
-    if (!s->match.summaries || !reader_has(s->reader, "package_summary"))
+    if (!s->match.summaries)
         return;
     if (descending && !after)
         after = INT64_MAX;

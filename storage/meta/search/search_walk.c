@@ -6,8 +6,8 @@
 #include "storage/meta/artifacts/origin.h"
 #include "storage/meta/sql.h"
 
-#define WALK(time)                                                                                           \
-    "SELECT a.path, a.size, a.created_ms, " time ", a.content_type, a.owner,"                                \
+#define WALK                                                                                                 \
+    "SELECT a.path, a.size, a.created_ms, " SHOWN_TIME ", a.content_type, a.owner,"                          \
     " a.name, a.version, a.doc IS NULL, b.sha256, b.sha1, b.md5, b.sha512"                                   \
     " FROM artifact a CROSS JOIN blob b ON b.id = a.blob_id"                                                 \
     " WHERE a.repo_id = ? AND a.path >= ? ORDER BY a.path"
@@ -15,7 +15,7 @@
 void artifact_walk(struct meta_reader *r, int64_t repo_id, const char *start, const char *after,
                    artifact_walk_cb *each, void *arg)
 {
-    struct sql *q = SQL_READ_DATED(r, WALK);
+    struct sql *q = sql_read(r, WALK);
     size_t start_length = strlen(start);
 
     sql_with(q, repo_id, strcmp(after, start) > 0 ? after : start);

@@ -9,15 +9,12 @@
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 
-#define TABLE "package_summary" /* came with the column artifact.yanked */
 enum { RETRY_MS = 5 * 60 * 1000 };
 
 struct package_summary summary_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name)
 {
     struct package_summary summary = { 0 };
 
-    if (!reader_has(r, TABLE))
-        return summary;
     struct sql *q = sql_query(r,
                               "SELECT nullif(description, ''), iif(due_ms IS NULL, path, NULL) "
                               "FROM package_summary WHERE repo_id = ? AND name = ?",
@@ -30,8 +27,6 @@ struct package_summary summary_get(struct meta_reader *r, struct arena *a, int64
 
 bool file_is_yanked(struct meta_reader *r, int64_t repo_id, const char *path)
 {
-    if (!reader_has(r, TABLE))
-        return false;
     return sql_exists(r, "SELECT 1 FROM artifact WHERE repo_id = ? AND path = ? AND yanked", repo_id, path);
 }
 
@@ -89,9 +84,8 @@ bool summary_has_later_file(struct meta_reader *r, const struct summary_subject 
 
 void summary_file_changed(struct txn *t, int64_t repo_id, const char *path)
 {
-    if (txn_has(t, TABLE))
-        check(sql_run(t, "UPDATE package_summary SET due_ms = 0 WHERE repo_id = ? AND path = ?", repo_id,
-                      path) == OK);
+    check(sql_run(t, "UPDATE package_summary SET due_ms = 0 WHERE repo_id = ? AND path = ?", repo_id, path) ==
+          OK);
 }
 
 void files_set_yanked(struct txn *t, int64_t repo_id, const json_t *yanks)
@@ -99,7 +93,7 @@ void files_set_yanked(struct txn *t, int64_t repo_id, const json_t *yanks)
     const char *path;
     const json_t *is_yanked;
 
-    if (!yanks || !txn_has(t, TABLE))
+    if (!yanks)
         return;
     json_object_foreach ((json_t *)yanks, path, is_yanked)
         check(sql_run(t, "UPDATE artifact SET yanked = ? WHERE repo_id = ? AND path = ?",
@@ -108,10 +102,10 @@ void files_set_yanked(struct txn *t, int64_t repo_id, const json_t *yanks)
 
 bool summaries_forget(struct txn *t, int64_t repo_id)
 {
-    return txn_has(t, TABLE) && sql_run_repeatedly(t,
-                                                   "DELETE FROM package_summary WHERE doc = "
-                                                   "(SELECT doc FROM package_summary WHERE repo_id = ?)",
-                                                   repo_id);
+    return sql_run_repeatedly(t,
+                              "DELETE FROM package_summary WHERE doc = "
+                              "(SELECT doc FROM package_summary WHERE repo_id = ?)",
+                              repo_id);
 }
 
 void summaries_rewind(struct txn *t, int64_t cursor)

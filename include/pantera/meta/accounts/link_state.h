@@ -10,12 +10,10 @@
 
 #include "pantera/meta.h"
 
-/* For reader_has and txn_has: the migration that adds user_link.state also makes this table. */
-#define LINK_STATE_SCHEMA "comparison_failure"
 /* SQL: selects a row if a provider has refused `user`. */
 #define LINK_REFUSING(user) "SELECT 1 FROM user_link l WHERE l.user = " user " AND l.state ->> 'refused'"
 
-/* NULL: there is no such link, or the schema is too old to store states. */
+/* NULL: there is no such link. */
 json_t *link_state_get(struct meta_reader *r, struct arena *a, const char *user, const char *provider);
 bool link_refuses(struct meta_reader *r, const char *user);
 

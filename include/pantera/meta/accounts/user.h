@@ -16,8 +16,7 @@
  *          user.revoke {name} → {tokens_revoked}
  * A new password ends all tokens of the user. So that the caller stays signed in, `session` (in
  * user.password, mfa.confirm, mfa.remove) stores a new refresh token, which is already signed: {id,
- * family, expires_ms, epoch_ms}. The result is then {session: true}. An older leader returns null,
- * and the new token is not valid. */
+ * family, expires_ms, epoch_ms}. The result is then {session: true}. */
 #ifndef PANTERA_META_USER_H
 #define PANTERA_META_USER_H
 

@@ -11,7 +11,6 @@
  *              it has read the source to its end.
  * Caches:    findings share the generation of blocks: gen_get(GEN_BLOCK, blocks_hash(a, type, key)) for a
  *            package, and gen_block_hash(family, "") for a whole family.
- * Upgrades:  while the replica has an older schema, there are no records.
  * Ownership: results belong to the arena. `type` is a family, a format or the type of a repository, and `key`
  *            comes from package_key.
  * Threads:   the reader's. */
@@ -84,8 +83,6 @@ json_t *finding_json(struct arena *a, const struct finding *f, const char *versi
 const char *advisory_record(struct meta_reader *r, struct arena *a, const char *id);
 int64_t advisory_modified_ms(struct meta_reader *r, const char *id); /* also of a withdrawn one; or 0 */
 
-bool advisories_ready(struct meta_reader *r); /* false: the replica has an older schema */
-
 /* False: no source is meant for the vulnerabilities of the family, so "no finding" says nothing. */
 bool advisories_cover(struct meta_reader *r, const char *type);
 /* True if the family depends on a followed source whose reading is three days overdue. */
@@ -93,13 +90,12 @@ bool advisories_are_stale(struct meta_reader *r, const char *type);
 /* The names of the sources that fail, were never read, or are no longer followed while no other one covers
  * their formats. `a` owns the list. */
 json_t *advisory_sources_outdated(struct meta_reader *r, struct arena *a);
-/* The families that a source covers, as a new array; JSON null during the upgrade. */
+/* The families that a source covers, as a new array. */
 json_t *advisory_source_families(struct meta_reader *r, const char *source);
 
 /* These two add keys to `set`, for the advisory that has this id or alias. */
 void advisory_related_ids(struct meta_reader *r, const char *id, json_t *set); /* in both directions */
 void advisory_left_out(struct meta_reader *r, const char *id, json_t *set); /* the parts without a finding */
-bool advisory_relations_ready(struct meta_reader *r); /* false: the replica has an older schema */
 
 /* A URL that the leader follows, or the name of an import. */
 struct advisory_source {

@@ -33,6 +33,5 @@ struct marked_fix {
 };
 /* The marked rows that have not ended, the newest first. Returns their number. */
 unsigned fixes_marked(struct meta_reader *r, struct arena *a, struct marked_fix **ret);
-bool fixes_ready(struct meta_reader *r); /* false: the replica has an older schema */
 
 #endif

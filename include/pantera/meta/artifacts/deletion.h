@@ -12,7 +12,7 @@
  *          first the layers in `needs` move to their manifests' deletions. With `checked_id`, it stops there.
  *        deletion.give_way {store} → {deletions, more}: ends the deletions that only the default keeps.
  *        repo.restore {deletion_id, name, by, joins_groups} → {groups, left_groups}
- * An older schema has no records, and neither have the files that were deleted under it. */
+ * Files that were deleted before 0.8.0 have no record. */
 #ifndef PANTERA_META_DELETION_H
 #define PANTERA_META_DELETION_H
 

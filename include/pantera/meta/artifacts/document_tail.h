@@ -17,8 +17,6 @@
 #include "pantera/base/buf.h"
 #include "pantera/meta.h"
 
-bool document_tails_available(struct meta_reader *r); /* false until the upgrade to 0.6.0 is finalized */
-
 /* The end of a tail. Before the first append, `key` and `entry` are those of "open_tail". */
 struct tail_end {
     unsigned char revision[32];

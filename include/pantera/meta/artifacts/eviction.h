@@ -22,7 +22,7 @@ struct cache_size {
     int64_t quota; /* 0: no limit */
     bool read_only, is_proxy;
 };
-/* All proxies and build caches, by id. Gives none during an upgrade from a version without eviction. */
+/* All proxies and build caches, by id. */
 struct cache_size *cache_sizes(struct meta_reader *r, struct arena *a, unsigned *ret_count);
 
 struct cache_copy {

@@ -4,8 +4,7 @@
  *           unless the row still names the member `replaces`.
  *           owner.forget {repo_id, package, version} or {repo_id, path} → {files, more}. `package` can be a
  *           pattern, `version` can be "*", and `path` can be a folder.
- * Names:    as package_key and version_key spell them.
- * Upgrades: while the replica has an older schema, there are no rows. */
+ * Names:    as package_key and version_key spell them. */
 #ifndef PANTERA_META_FILE_OWNER_H
 #define PANTERA_META_FILE_OWNER_H
 

@@ -28,7 +28,5 @@ enum err import_label_get(struct meta_reader *r, struct arena *a, int64_t repo_i
 const char *import_label_next_bare(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                                    bool tree, const char *after);
 bool import_path_is_receipt(const char *path); /* see pantera/base/export_names.h */
-/* False while the cluster has the schema of 0.4.0. */
-bool import_labels_are_kept(struct meta_reader *r);
 
 #endif

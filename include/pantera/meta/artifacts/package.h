@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The packages of a repository, as the names and versions of its artifacts tell them.
  * Every format names its artifacts, so this works for all of them. A generic file without a version is a
- * package of its own, named by its path. Its row has only the file name, by which lookups also find it, and
- * which lists show until packages_are_counted. Hidden artifacts (stage.h) do not count. While a cluster is
- * being upgraded, there are no packages until the schema has the index.
+ * package of its own, named by its path. Its row has only the file name, by which lookups also find it.
+ * Hidden artifacts (stage.h) do not count.
  * Threads: the reader's. Strings are the arena's. */
 #ifndef PANTERA_META_PACKAGE_H
 #define PANTERA_META_PACKAGE_H

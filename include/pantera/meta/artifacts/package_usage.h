@@ -1,16 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The sizes of packages, under the names of package_list. An image's size includes each of its manifests and
- * layers once. Bytes that two packages share count for both.
- *
- * Every write keeps the table package_usage current. Until an upgrade has filled it, these functions add up
- * the files, so use a pool thread. */
+ * layers once. Bytes that two packages share count for both. */
 #ifndef PANTERA_META_PACKAGE_USAGE_H
 #define PANTERA_META_PACKAGE_USAGE_H
 
 #include "pantera/base/arena.h"
 #include "pantera/meta.h"
 
-bool packages_are_counted(struct meta_reader *r);
 int64_t package_size(struct meta_reader *r, int64_t repo_id, const char *name);
 
 enum package_walk { WALK_LARGEST_FIRST, WALK_SMALLEST_FIRST, WALK_NEWEST_FIRST, WALK_OLDEST_FIRST };

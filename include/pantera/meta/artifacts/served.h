@@ -28,6 +28,5 @@ struct served_entries served_entries_of(struct meta_reader *r, struct arena *a, 
 struct served_entries served_files_of(struct meta_reader *r, struct arena *a, int64_t repo_id,
                                       const char *package);
 bool served_entry_exists(struct meta_reader *r, int64_t repo_id, const char *path);
-bool served_entries_ready(struct meta_reader *r); /* false until the cluster is upgraded */
 
 #endif

@@ -39,7 +39,6 @@ struct upstream_row {
 /* NOT_FOUND. */
 enum err upstream_row_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                           struct upstream_row *ret);
-bool upstream_knows_sites(struct meta_reader *r); /* False: the schema lacks the row's fields for sites. */
 /* How long the copy is fresh, as it was stored with it. -1: that is not known. */
 int64_t upstream_lifetime_get(struct meta_reader *r, int64_t repo_id, const char *path);
 /* Where the document's moving names pointed before; or NULL. Only the registry understands the text. */
@@ -52,7 +51,5 @@ enum { CLAIM_OF_NO_NODE = -1 }; /* No restart ends such a claim. */
 /* The path of the first lasting claim that is above `after`, and is `prefix` followed by ASCII; or NULL. */
 const char *fetch_claim_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
                              const char *after, int64_t now_ms);
-/* False while a cluster is being upgraded from a version without these tables. */
-bool upstream_rows_ready(struct meta_reader *r);
 
 #endif

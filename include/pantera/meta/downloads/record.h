@@ -11,7 +11,6 @@
  *            version of each download, or 0. The node may use them in sets for DOWNLOAD_ID_VALID_MS, and must
  *            forget all ids if a result has none.
  *          download.sweep {} → {more}: one step of erasing users, merging batches and applying the limits.
- * Upgrade: with an older schema the readers find nothing, and no period is complete.
  * Threads: the reader's. */
 #ifndef PANTERA_META_DOWNLOAD_RECORD_H
 #define PANTERA_META_DOWNLOAD_RECORD_H

@@ -36,7 +36,6 @@ struct agent {
     int64_t stale_ms, offline_ms, outdated_ms;                       /* deadlines */
 };
 
-bool agents_ready(struct meta_reader *r); /* false while the replica has an older schema */
 /* `key` is a uuid or a hostname. NOT_FOUND. */
 enum err agent_get(struct meta_reader *r, struct arena *a, const char *key, struct agent *ret,
                    struct why *why);

@@ -32,7 +32,7 @@ struct storage_claim {
     char rival[MARKER_NAME_SIZE];                              /* the last marker of another claimant */
 };
 
-bool storage_claims_available(struct meta_reader *r); /* false until the upgrade to 0.5.0 is finalized */
+bool storage_claims_exist(struct meta_reader *r); /* false in a backup from before 0.5.0 */
 /* Borrows `store`. Returns false if there is no such storage. */
 bool storage_claim_get(struct meta_reader *r, const char *store, enum claim_subject subject,
                        struct storage_claim *ret);

@@ -11,8 +11,7 @@ struct store_usage {
     int64_t deleted_files, deleted_bytes; /* of deletions that can be undone; in a store, part of the above */
 };
 
-/* Returns false until an upgrade has counted the existing files. */
-bool store_usage_get(struct meta_reader *r, const char *store, struct store_usage *ret);
+struct store_usage store_usage_get(struct meta_reader *r, const char *store);
 /* The files that would leave the store if the deletions that only the default period keeps gave way. */
 struct store_usage store_spare_get(struct meta_reader *r, const char *store);
 bool store_is_spare(struct meta_reader *r, const char *store); /* it has such files, and no others */

@@ -13,7 +13,7 @@
 #include "src/formats/huggingface/read/read.h"
 #include "src/formats/huggingface/write/write.h"
 
-/* The message keeps the id, because rebuilds, exports and older nodes preserve messages. */
+/* The message keeps the id, because rebuilds and exports preserve messages. */
 #define REPLACES "Replaces: "
 
 const char *first_commit_replaces(const struct hub_commit *commit)

@@ -242,6 +242,11 @@ static enum err next_line_check(const struct rewind *r, const struct walk *w, st
     return OK;
 }
 
+static enum err state_migrate(const struct rewind *r, const char *path, struct why *why)
+{
+    return meta_copy_migrate(path, meta_reader_schema(r->job->worker.reader), why);
+}
+
 /* The file has the base already. */
 static enum err log_replay(struct rewind *r, const struct backup_entry *base, int64_t until_ms,
                            const char *path, struct walk *ret, struct why *why)
@@ -255,6 +260,8 @@ static enum err log_replay(struct rewind *r, const struct backup_entry *base, in
                           .replay = replay_open(path) };
     enum err e = walk_line(ret, why);
     replay_close(ret->replay);
+    if (state_migrate(r, path, why) != OK)
+        return ERR_INTERNAL; /* not a fault of the log, which the callers could live with */
     if (ret->key)
         r->key_id = ret->key->id;
     return e || ret->has_later ? e : next_line_check(r, ret, why);
@@ -369,6 +376,8 @@ static enum err compare_with_time(struct rewind *r, int64_t until_ms, struct com
         job_lose(r->job, "the latest revocations and blocks (%s)", why->text);
         e = OK;
     }
+    if (e == OK && has_base) /* The rules name its tables as newest.TABLE, so stand-ins would not do. */
+        e = meta_copy_migrate(later_path, meta_schema_known(), why);
     if (e == OK && has_base) {
         c->has_forked = meta_copies_have_forked(c->path, later_path);
         e = meta_restrictions_carry(c->path, later_path, c->applies, clock_wall_ms(), c->undone, why);
@@ -462,6 +471,8 @@ enum err rewind_build(struct rewind *r, const char *path, struct why *why)
         job_lose(r->job, "the changes after %s, because the log cannot be decrypted without cluster.key",
                  r->backup->name);
     }
+    if (e == OK)
+        e = state_migrate(r, path, why);
     if (e || is_newest || !newest)
         return e;
     return compare_with_newest(r, path, why);

@@ -563,15 +563,7 @@ bool shipping_tick(struct worker *w, bool runs)
     outbox_want(w->cluster, is_on || runs); /* An ending shipper still needs its last entries. */
     if (runs)
         return false;
-    bool can_ship = meta_reader_schema(w->reader) >= V0_4;
-    registry_gc_keep_since(is_on && can_ship ? GC_KEEP_ALL : GC_KEEP_NOTHING);
-    if (is_on && !can_ship) {
-        now.state = SHIPPING_FAILING;
-        fail(&now.problem, ERR_UNAVAILABLE,
-             "the continuous backup cannot start until the upgrade to 0.4.0 is finalized");
-        outbox_report(w->cluster, &now);
-        return false;
-    }
+    registry_gc_keep_since(is_on ? GC_KEEP_ALL : GC_KEEP_NOTHING);
     if (stopping || !cluster_is_leader(w->cluster))
         return false;
     if (is_on)
