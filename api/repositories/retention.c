@@ -75,7 +75,7 @@ void retention_get(struct http_request *req)
     if (!repo)
         return;
     group_warn_of_members(req, repo);
-    if (rules && meta_reader_schema(worker_of(req)->reader) < V0_9)
+    if (rules && meta_reader_schema(worker_of(req)->reader) < meta_schema_known())
         reply_warn(req, "until the upgrade is finalized, saved rules can delete more than this preview of "
                         "unsaved rules shows. Read the preview again after you have saved them");
     marker = marker ? base64_decode(&req->arena, marker, strlen(marker), &size) : "";
