@@ -394,5 +394,5 @@ void advise_exemption(struct http_request *req, const char *repo, const char *pa
     for (const struct repo **m = group ? exception_members(req, group, package) : NULL; m && *m; m++)
         stands_for_proxies |= repository_kind(*m) == REPO_PROXY;
     if (!type_is_proxy(type) && !stands_for_proxies)
-        reply_warn(req, "'%s' is not a proxy, so it has no cooldown, and the exemption has no effect", repo);
+        reply_warn(req, "'%s' is not a proxy, so it has no cooldown, and the exception has no effect", repo);
 }

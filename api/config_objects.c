@@ -15,6 +15,7 @@
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/meta/config_object.h"
+#include "pantera/meta/policy/exception.h"
 
 /* Tag and mark are shown to callers who may read the whole object. */
 bool may_read_object(struct http_request *req, const char *kind, const char *name)
@@ -50,6 +51,8 @@ const char *config_object_name(struct http_request *req)
 
     if (fixed)
         return fixed + 1;
+    if (route->handler == exceptions_delete && *req->params[0] == *EXCEPTION_PACKAGE)
+        return req->params[0] + 1; /* "p3" is the exemption 3 */
     if (strstr(route->pattern, "/default/"))
         return arena_printf(&req->arena, "default/%s", req->params[0]);
     if (req->params[1])

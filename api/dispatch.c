@@ -109,7 +109,7 @@ static void entered(struct http_request *req)
     settings_apply(worker_of(req));
     if (user)
         auth_as(worker_of(req)->auth, req, user, need, api_guarded, NULL);
-    else if (route_reads_configuration(req->route))
+    else if (request_reads_configuration(req))
         configuration_guard(req);
     else
         auth_guard(worker_of(req)->auth, req, need, NULL, api_guarded, NULL);

@@ -42,7 +42,7 @@ void caller_count(const struct http_request *req); /* the request has finished *
 json_t *callers_take(const struct worker *w);      /* for dashboard.flush: the counts since the last call */
 /* --- auth.c: FORBIDDEN if a page of another site asks for a session in cookies --- */
 enum err session_cookies_check(struct http_request *req, struct why *why);
-/* --- cooldown_exemptions.c: the caller may change what concerns all repositories. False: the 403 has been
+/* --- exceptions.c: the caller may change what concerns all repositories. False: the 403 has been
  *     sent --- */
 bool may_everywhere(struct http_request *req);
 

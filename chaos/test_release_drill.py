@@ -136,14 +136,14 @@ def test_maven(make_cluster, tmp_path, mvn, plugins):
 
     with Company(make_cluster(), tmp_path, "maven") as company:
         deploy("1.0")
-        company.cli("package", "move", "staging", "com.acme:*", "1.0", "releases")
+        company.cli("package", "promote", "staging", "com.acme:*", "1.0", "releases")
         with company.consumers(resolver("all"), resolver("releases"), real_build) as seen:
             company.publishing.trigger = "app-1.1.jar"
             assert "BUILD FAILURE" in deploy("1.1", ok=False)
             company.wait_for_writes()
             company.cli("package", "delete", "staging", "com.acme:*", "1.1")
             deploy("1.1")
-            moved = company.cli.json("package", "move", "staging", "com.acme:*", "1.1", "releases")
+            moved = company.cli.json("package", "promote", "staging", "com.acme:*", "1.1", "releases")
             assert [row["package"] for row in moved] == [f"com.acme:{name}" for name in ("root", *MODULES)]
         assert_all_moved_on(seen, "1.0", "1.1")
 
@@ -187,7 +187,7 @@ def test_changesets(make_cluster, tmp_path):
         root = npm_workspace(author)
         first = changeset("publish", "--no-git-tag")
         assert first.returncode == 0, first
-        company.cli("package", "move", "staging", "@acme/*", "1.0.0", "releases")
+        company.cli("package", "promote", "staging", "@acme/*", "1.0.0", "releases")
         with company.consumers(resolver, real_build) as seen:
             bumps = "".join(f'"@acme/{name}": minor\n' for name in MODULES)
             (root / ".changeset/feature.md").write_text(f"---\n{bumps}---\n\nA feature.\n")
@@ -197,6 +197,6 @@ def test_changesets(make_cluster, tmp_path):
             company.wait_for_writes()
             again = changeset("publish", "--no-git-tag")
             assert again.returncode == 0, again
-            moved = company.cli.json("package", "move", "staging", "@acme/*", "1.1.0", "releases")
+            moved = company.cli.json("package", "promote", "staging", "@acme/*", "1.1.0", "releases")
             assert [row["package"] for row in moved] == [f"@acme/{name}" for name in MODULES]
         assert_all_moved_on(seen, "1.0.0", "1.1.0")

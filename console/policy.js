@@ -143,7 +143,6 @@ const overrideTags = ({cooldown, advisory, blocks}) =>
 
 const exceptionRow = (reader, sourceTag) => (item) => {
   const name = [item.subject, item.version].filter(Boolean).join(' ');
-  const {method, path, body} = item.remove;
   return row(
       badge(),
       subject(
@@ -153,7 +152,8 @@ const exceptionRow = (reader, sourceTag) => (item) => {
       tag(item.repo ?? t('all repositories')), !item.active && tag(t('expired'), 'warn'),
       mayChange(reader) &&
           carefully(
-              t('remove'), t('ask.remove exception', {name}), () => reader.send(method, path, body),
+              t('remove'), t('ask.remove exception', {name}),
+              () => reader.send('DELETE', `/exceptions/${encodeURIComponent(item.id)}`),
               {kind: 'quiet', name: `${t('remove')}: ${name}`}));
 };
 

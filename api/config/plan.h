@@ -15,7 +15,7 @@ json_t *trial_run(struct http_request *outer, struct meta_draft *draft, bool is_
 void trial_propose(struct http_request *req, const char *op, json_t *args, auth_proposed_cb *done, void *arg);
 
 /* --- readers.c --- */
-bool route_reads_configuration(const struct api_route *route);
+bool request_reads_configuration(struct http_request *req);
 void configuration_guard(struct http_request *req); /* replaces auth_guard for those routes */
 void principal_widen(struct http_request *req);     /* gives all rights until the request ends */
 bool may_change_objects(const struct principal *p); /* of any kind */

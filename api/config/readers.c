@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Implements the permission to read the whole configuration, which checks of pull requests need. On a fixed
  * list of read-only routes, such a caller gets wider rights until the request ends. */
+#include <string.h>
+
 #include "api/config/plan.h"
 #include "pantera/auth/configuration.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/policy/exception.h"
 
 /* No handler here changes anything, or shows packages or stored secrets. */
 static void (*const reading_handlers[])(struct http_request *req) = {
@@ -12,7 +16,6 @@ static void (*const reading_handlers[])(struct http_request *req) = {
     config_objects_list,
     config_plan_post,
     cooldown_config_get,
-    cooldown_exemptions_get,
     presets_get,
     presets_list,
     providers_get,
@@ -38,8 +41,14 @@ static void (*const reading_handlers[])(struct http_request *req) = {
     webhooks_list,
 };
 
-bool route_reads_configuration(const struct api_route *route)
+bool request_reads_configuration(struct http_request *req)
 {
+    const struct api_route *route = req->route;
+
+    if (route->handler == exceptions_get) { /* Documents have only one kind of exception. */
+        const char *kind = query_get(&req->arena, req->query, "kind");
+        return kind && strcmp(kind, EXCEPTION_PACKAGE) == 0;
+    }
     for (size_t i = 0; i < sizeof reading_handlers / sizeof *reading_handlers; i++)
         if (reading_handlers[i] == route->handler)
             return true;

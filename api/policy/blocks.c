@@ -16,8 +16,8 @@
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/cooldown.h"
+#include "pantera/meta/policy/exception.h"
 #include "pantera/meta/policy/notation.h"
-#include "pantera/meta/policy/released.h"
 #include "pantera/meta/policy/range.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/policy/third_party.h"
@@ -70,17 +70,20 @@ static void on_stored(const struct package_stored *s, void *arg)
     }
 }
 
-static void on_released(const struct released *r, void *arg)
+static void exceptions_match(struct matching *m)
 {
-    struct matching *m = arg;
     struct arena *a = &m->req->arena;
     const struct block *b = m->block;
-    bool overrules = r->created_ms >= b->created_ms && (!r->until_ms || r->until_ms > clock_wall_ms());
+    struct exceptions all = exceptions_of_key(worker_of(m->req)->reader, a, m->key);
 
-    if (overrules && strcmp(type_family(a, r->type), b->kind) == 0 && applies_in(m, r->repo_id, r->type) &&
-        may_repo(principal_of(m->req), r->repo, REPO_READ) &&
-        range_blocks(package_rules(a, b->kind, b->key), b->versions, r->version))
-        json_array_append_new(m->released, json_sprintf("%s@%s", r->repo, r->version));
+    for (unsigned i = 0; i < all.count; i++) {
+        const struct exception *e = &all.items[i];
+        bool overrules = e->created_ms >= b->created_ms && (!e->until_ms || e->until_ms > clock_wall_ms());
+        if (overrules && strcmp(type_family(a, e->type), b->kind) == 0 &&
+            applies_in(m, e->repo_id, e->type) && may_repo(principal_of(m->req), e->repo, REPO_READ) &&
+            range_blocks(package_rules(a, b->kind, b->key), b->versions, e->version))
+            json_array_append_new(m->released, json_sprintf("%s@%s", e->repo, e->version));
+    }
 }
 
 static struct matching matching_of(struct http_request *req, const struct block *b)
@@ -92,7 +95,7 @@ static struct matching matching_of(struct http_request *req, const struct block 
     const char *const keys[] = { b->key, package_synonym(a, b->kind, b->key), NULL };
 
     for (const char *const *key = keys; (m.key = *key); key++)
-        released_each(worker_of(req)->reader, m.key, on_released, &m);
+        exceptions_match(&m);
     for (const char *const *key = keys; (m.key = *key); key++)
         package_find(worker_of(req)->reader, a, b->kind, m.key, on_stored, &m);
     return m;

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
-#include "pantera/base/strbuf.h"
 #include "pantera/meta/policy/notation.h"
 
 enum { NAMES_SHOWN = 8 };
@@ -75,59 +74,45 @@ json_t *exception_targets(struct http_request *req, const char *name, struct exc
 
 struct exception_series { /* the request's memory */
     const char *op;
-    json_t *args, *targets;
-    size_t proposed_count;
-    json_t *first_result, *ids;
-    void (*then)(struct http_request *req, json_t *result);
+    json_t *args, *targets, *made;
+    exception_made_fn *then;
 };
 
-static void series_continue(struct http_request *req, json_t *result)
+static void on_made(struct http_request *req, json_t *result);
+
+static void series_continue(struct http_request *req)
 {
     struct exception_series *s = req->context;
 
-    if (json_object_get(result, "id"))
-        json_array_append(s->ids, json_object_get(result, "id"));
-    if (result && !s->first_result)
-        s->first_result = json_in(&req->arena, json_copy(result));
-    if (s->proposed_count < json_array_size(s->targets)) {
-        json_t *args = json_deep_copy(s->args);
-        json_object_set(args, "repo", json_array_get(s->targets, s->proposed_count++));
-        api_propose(req, s->op, args, series_continue);
+    if (json_array_size(s->made) == json_array_size(s->targets)) {
+        s->then(req, s->made);
         return;
     }
-    if (json_array_size(s->ids) > 1)
-        json_object_set(s->first_result, "ids", s->ids);
-    s->then(req, s->first_result);
+    json_t *target = json_array_get(s->targets, json_array_size(s->made));
+    if (json_is_string(target))
+        json_object_set(s->args, "repo", target);
+    api_propose(req, s->op, json_deep_copy(s->args), on_made);
 }
 
-void exception_ids_warn(struct http_request *req, const json_t *result, const char *prefix)
+static void on_made(struct http_request *req, json_t *result)
 {
-    struct strbuf list = strbuf_in(&req->arena);
-    const json_t *id;
-    size_t i;
+    struct exception_series *s = req->context;
 
-    json_array_foreach (json_object_get(result, "ids"), i, id)
-        strbuf_printf(&list, "%s%s%lld", i ? "," : "", prefix, (long long)json_integer_value(id));
-    if (list.length)
-        reply_warn(req, "each member has its own entry; to undo this, remove all of these IDs: [%s]",
-                   list.text);
+    json_array_append_new(s->made, json_pack("{s:O*, s:O*}", "repo", json_object_get(s->args, "repo"), "id",
+                                             json_object_get(result, "id")));
+    series_continue(req);
 }
 
 void exception_propose(struct http_request *req, const char *op, json_t *args, struct exception_scope scope,
-                       void (*then)(struct http_request *req, json_t *result))
+                       exception_made_fn *then)
 {
+    struct arena *a = &req->arena;
     const char *name = json_string_at(args, "repo");
+    struct exception_series s = { .op = op, .args = args, .made = json_in(a, json_array()), .then = then };
 
-    if (!name) {
-        api_propose(req, op, args, then);
-        return;
-    }
-    struct exception_series s = {
-        .op = op, .args = json_in(&req->arena, args), .ids = json_in(&req->arena, json_array()), .then = then
-    };
-    s.targets = exception_targets(req, name, scope, args);
+    s.targets = name ? exception_targets(req, name, scope, args) : json_in(a, json_pack("[n]"));
     if (!s.targets)
         return;
-    req->context = arena_memdup(&req->arena, &s, sizeof s);
-    series_continue(req, NULL);
+    req->context = arena_memdup(a, &s, sizeof s);
+    series_continue(req);
 }

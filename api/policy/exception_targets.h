@@ -27,11 +27,11 @@ struct exception_scope {
 json_t *exception_targets(struct http_request *req, const char *name, struct exception_scope scope,
                           const json_t *args);
 
-/* Like api_propose, but once for each target of args["repo"], which may be missing. Takes `args`. If the
- * results have an "id", `then` gets the first result, with all of them as "ids". */
+/* `made` has an object {repo?, id?} for each exception. */
+typedef void exception_made_fn(struct http_request *req, json_t *made);
+/* Like api_propose, but once for each target of args["repo"], which may be missing. `args` must be in the
+ * request's memory. */
 void exception_propose(struct http_request *req, const char *op, json_t *args, struct exception_scope scope,
-                       void (*then)(struct http_request *req, json_t *result));
-/* For `then`: warns if there are several entries. `prefix` is how the route's list begins their ids. */
-void exception_ids_warn(struct http_request *req, const json_t *result, const char *prefix);
+                       exception_made_fn *then);
 
 #endif

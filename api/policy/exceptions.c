@@ -1,60 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The routes for two kinds of exception from the policy:
- *
- *   release   allows one version of a package, although it is in cooldown or blocked
- *   waiver    makes one advisory count no longer, in one repository or in all
- *
- * release_create and waiver_create check the request, and pass it to exception_propose. If it names a group,
- * that makes the exception in each member for which release_is_needed or waiver_is_needed is true
- * (exception_targets.h). Before that, a release can refuse to override blocks: see override_check.
- *
- * The on_* functions are not asynchronous. They visit the rows of a query. */
+/* Lists and removes exceptions. allow.c makes them.
+ * Besides the stored kinds, the list has one item for each repository that is exempt from a block. */
 #include "api/policy/exceptions.h"
 
+#include <stdlib.h>
 #include <string.h>
 
-#include "api/policy/exception_targets.h"
-#include "api/repositories/repositories.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/digest.h"
 #include "pantera/base/json.h"
-#include "pantera/base/typed.h"
-#include "pantera/format/policies.h"
-#include "pantera/meta/artifacts/package.h"
-#include "pantera/meta/policy/advisory_rule.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/config_object.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/cooldown.h"
-#include "pantera/meta/policy/notation.h"
-#include "pantera/meta/policy/released.h"
 #include "pantera/meta/policy/range.h"
 #include "pantera/meta/policy/third_party.h"
+#include "pantera/meta/repositories/repository.h"
 
-/* Reads "expires". False: the error response has been sent. */
-static bool expiry_read(struct http_request *req, int64_t *ret_ms)
+#define EXCEPTION_BLOCK "block"
+
+static const char *const kinds[] = { EXCEPTION_VERSION, EXCEPTION_PACKAGE, EXCEPTION_ADVISORY,
+                                     EXCEPTION_BLOCK, NULL };
+
+static bool kind_is(const struct exception *e, const char *kind)
 {
-    const json_t *expires = json_object_get(req->call->body, "expires");
-    struct why why;
-    enum err e = api_expiry(expires, ret_ms, &why);
-
-    if (e == OK && json_is_string(expires) && *ret_ms <= clock_wall_ms())
-        e = fail_input(&why, "expires", "'expires' is in the past");
-    if (e != OK)
-        reply_fail(req, e, &why);
-    return e == OK;
-}
-
-struct exception_list {
-    struct http_request *req;
-    struct page page;
-    int64_t total;
-    json_t *items;
-};
-
-/* Counts an exception that the caller may see. True: it is on the page. */
-static bool list_takes(struct exception_list *list, const char *repo)
-{
-    if (repo && !may_repo(principal_of(list->req), repo, REPO_READ))
-        return false;
-    return list->total++ / list->page.size == list->page.page;
+    return strcmp(e->kind, kind) == 0;
 }
 
 static bool is_active(int64_t until_ms)
@@ -62,28 +32,35 @@ static bool is_active(int64_t until_ms)
     return !until_ms || until_ms > clock_wall_ms();
 }
 
-/* --- releases --- */
-
-static void on_release(const struct released *r, void *arg)
+/* A version has no number, so its ID is a digest of what it allows. */
+const char *exception_id(struct arena *a, const struct exception *e)
 {
-    struct exception_list *list = arg;
+    if (kind_is(e, EXCEPTION_BLOCK))
+        return arena_printf(a, "b%lld-%s", (long long)e->id, e->repo);
+    if (!kind_is(e, EXCEPTION_VERSION))
+        return arena_printf(a, "%c%lld", *e->kind, (long long)e->id);
 
-    if (list_takes(list, r->repo))
-        json_array_append_new(list->items,
-                              json_pack("{s:s, s:s, s:s, s:s?, s:o, s:b, s:o, s:s?}", "repo", r->repo,
-                                        "package", r->key, "version", r->version, "reason", r->reason,
-                                        "expires", api_time(r->until_ms), "active", is_active(r->until_ms),
-                                        "created_date", api_time(r->created_ms), "created_by", r->by));
+    const char *text = arena_printf(a, "%s\n%s\n%s", e->repo, e->subject, e->version);
+    unsigned char digest[32];
+    char hex[11];
+    sha256(text, strlen(text), digest);
+    hex_encode(digest, sizeof hex / 2, hex);
+    return arena_printf(a, "v%s", hex);
 }
 
-void releases_get(struct http_request *req)
+bool may_everywhere(struct http_request *req)
 {
-    struct exception_list list = { .req = req, .items = json_array() };
+    struct why why;
 
-    api_page(req, 20, &list.page);
-    released_each(worker_of(req)->reader, NULL, on_release, &list);
-    reply_json(req, 200, api_page_json(&list.page, list.items, list.total));
+    if (may_repo_any(req->principal, REPO_READ))
+        return true;
+    fail(&why, ERR_FORBIDDEN,
+         "permission denied: a change that applies to all repositories requires 'read' on '*'");
+    reply_refuse(req, ERR_FORBIDDEN, &why);
+    return false;
 }
+
+/* --- the blocks of a version --- */
 
 struct block_search {
     struct arena *arena;
@@ -125,263 +102,214 @@ unsigned version_blocks(struct http_request *req, const struct repo *repo, const
     return s.count;
 }
 
-/* CONFLICT if the version is blocked as malware, or if it has any block and `limit` allows none. */
-static enum err override_check(struct http_request *req, const struct repo *repo, json_t *args,
-                               enum override_limit limit, struct why *why)
-{
-    struct arena *a = &req->arena;
-    json_t *plain = json_in(a, json_copy(args));
-    struct version_block *blocks;
-    enum err e = unblock_make_plain(a, repo->type, plain, why);
+/* --- collecting --- */
 
-    if (e != OK)
-        return e;
-    const char *key = package_key(a, repo->type, json_get_text(plain, "package"));
-    unsigned count = version_blocks(req, repo, key, json_get_text(plain, "version"), &blocks);
-    for (unsigned i = 0; i < count; i++)
-        if (blocks[i].is_malware)
-            return fail_because(
-                why, ERR_CONFLICT, CAUSE_MALWARE,
-                "this version is blocked as malware (%.100s), so allowing it requires confirmation",
-                blocks[i].reason);
-    if (count > 0 && limit == OVERRIDES_NO_BLOCK)
-        return fail_because(
-            why, ERR_CONFLICT, CAUSE_BLOCKED,
-            "block %lld applies to this version (%.100s), so allowing it requires confirmation",
-            (long long)blocks->id, blocks->reason);
-    return OK;
-}
-
-static json_t *release_args(struct http_request *req, const char *repo)
-{
-    json_t *body = req->call->body;
-
-    return json_pack("{s:s, s:s, s:s*, s:s}", "repo", repo, "package", json_string_at(body, "artifact"),
-                     "version", json_string_at(body, "version"), "by", principal_of(req)->name);
-}
-
-struct member_search {
-    const struct repo *member;
-    const char *version;
-    bool is_found;
+struct exception_list {
+    struct http_request *req;
+    const char *search; /* or NULL */
+    struct exception *items;
+    unsigned count;
 };
 
-/* Errors are left to the operation. */
-static struct written release_subject(struct http_request *req, const struct repo *repo, const json_t *args)
+static bool search_matches(const char *search, const struct exception *e)
 {
-    json_t *plain = json_in(&req->arena, json_deep_copy(args));
-    struct why why;
+    const char *const texts[] = { e->subject, e->version, e->repo, e->reason, e->by };
 
-    (void)unblock_make_plain(&req->arena, repo->type, plain, &why);
-    return (struct written){ package_key(&req->arena, repo->type, json_get_text(plain, "package")),
-                             json_get_text(plain, "version") };
-}
-
-static void on_stored(const struct package_stored *stored, void *search)
-{
-    struct member_search *s = search;
-
-    s->is_found |= stored->repo_id == s->member->id;
-}
-
-/* A proxy may get the package at any time, but a hosted member matters only if it has it. */
-static bool release_is_needed(struct http_request *req, const struct repo *repo, const json_t *args)
-{
-    struct member_search s = { .member = repo };
-
-    if (repository_kind(repo) != REPO_LOCAL)
-        return repository_kind(repo) == REPO_PROXY;
-    package_find(worker_of(req)->reader, &req->arena, repo->type, release_subject(req, repo, args).name,
-                 on_stored, &s);
-    return s.is_found;
-}
-
-/* Of the repositories in which the release would be made. */
-static enum err targets_override_check(struct http_request *req, const struct repository_row *named,
-                                       json_t *args, enum override_limit limit, struct why *why)
-{
-    struct registry *r = worker_of(req)->registry;
-    const struct repo *repo = registry_repo(r, named->name);
-    enum err e = OK;
-
-    if (!repo)
-        return fail(why, ERR_NOT_FOUND, "'%.100s' was deleted", named->name);
-    for (const struct repo **m = registry_members(r, &req->arena, repo, REPO_GROUP); *m && e == OK; m++)
-        if (*m == repo || release_is_needed(req, *m, args))
-            e = override_check(req, *m, args, limit, why);
-    return e;
-}
-
-void release_create(struct http_request *req, const char *name, enum override_limit limit,
-                    exception_created_fn *then)
-{
-    json_t *body = req->call->body;
-    struct repository_row repo;
-    struct why why;
-    int64_t until_ms;
-    enum err e = OK;
-
-    if (!api_repository(req, name, &repo) || !expiry_read(req, &until_ms))
-        return;
-    json_t *args = json_in(&req->arena, release_args(req, name));
-    if (*json_get_text(body, "reason"))
-        json_object_set(args, "reason", json_object_get(body, "reason"));
-    if (until_ms)
-        json_object_set_new(args, "until_ms", json_integer(until_ms));
-    if (limit != OVERRIDES_ALL_BLOCKS)
-        e = targets_override_check(req, &repo, args, limit, &why);
-    const struct exception_scope scope = { release_is_needed, json_string_at(body, "artifact") };
-    if (e == OK)
-        exception_propose(req, "cooldown.unblock", json_deep_copy(args), scope, then);
-    else
-        reply_refuse(req, e, &why);
-}
-
-void cooldown_unblock_post(struct http_request *req)
-{
-    bool spares_malware = json_flag_at(req->call->body, "unless_malware");
-
-    release_create(req, req->params[0], spares_malware ? OVERRIDES_NO_MALWARE : OVERRIDES_ALL_BLOCKS,
-                   api_done_204);
-}
-
-static void on_own_release(const struct released *r, void *search)
-{
-    struct member_search *s = search;
-
-    s->is_found |= r->repo_id == s->member->id && version_is(type_rules(r->type), r->version, s->version);
-}
-
-static bool has_release(struct http_request *req, const struct repo *repo, const json_t *args)
-{
-    struct written subject = release_subject(req, repo, args);
-    struct member_search s = { .member = repo, .version = subject.versions };
-
-    released_each(worker_of(req)->reader, subject.name, on_own_release, &s);
-    const char *synonym = package_synonym(&req->arena, repo->type, subject.name);
-    if (synonym && config_is_third_party(repo->type, repo->settings))
-        released_each(worker_of(req)->reader, synonym, on_own_release, &s);
-    return s.is_found;
-}
-
-void cooldown_unrelease_post(struct http_request *req)
-{
-    struct repository_row repo;
-
-    if (api_repository(req, req->params[0], &repo))
-        exception_propose(req, "cooldown.unrelease", release_args(req, req->params[0]),
-                          (struct exception_scope){ has_release }, api_done_204);
-}
-
-/* --- waivers --- */
-
-/* The packages that the advisory is about, which shows a mistyped id. */
-static json_t *waived_packages(struct http_request *req, const char *advisory)
-{
-    struct findings found = findings_of_advisory(worker_of(req)->reader, &req->arena, advisory);
-    json_t *names = json_array();
-
-    for (unsigned i = 0; i < found.count; i++)
-        json_array_append_new(names, json_sprintf("%s:%s", found.items[i].family, found.items[i].package));
-    return names;
-}
-
-void waivers_get(struct http_request *req)
-{
-    struct exception_list list = { .req = req, .items = json_array() };
-    struct waiver *w;
-    unsigned count = waivers_list(worker_of(req)->reader, &req->arena, &w);
-
-    api_page(req, 20, &list.page);
-    for (; count; count--, w++)
-        if (list_takes(&list, w->repo))
-            json_array_append_new(
-                list.items, json_pack("{s:I, s:s, s:o, s:s?, s:s, s:o, s:b, s:o, s:s?}", "id",
-                                      (json_int_t)w->id, "advisory", w->advisory, "packages",
-                                      waived_packages(req, w->advisory), "repo", w->repo, "reason", w->reason,
-                                      "expires", api_time(w->until_ms), "active", is_active(w->until_ms),
-                                      "created_date", api_time(w->created_ms), "created_by", w->by));
-    reply_json(req, 200, api_page_json(&list.page, list.items, list.total));
-}
-
-static void waiver_created(struct http_request *req, json_t *result)
-{
-    exception_ids_warn(req, result, "");
-    reply_done(req, 201,
-               json_pack("{s:O, s:O*, s:o}", "id", json_object_get(result, "id"), "ids",
-                         json_object_get(result, "ids"), "packages",
-                         waived_packages(req, json_get_text(req->call->body, "advisory"))));
-}
-
-static bool waiver_is_needed(struct http_request *req, const struct repo *repo, const json_t *args)
-{
-    if (repository_kind(repo) == REPO_PROXY && format_enforces(repo->type, FORMAT_ADVISORIES))
-        return true;
-    return json_get_nested(repo->config, "repo.advisories") || json_get_nested(repo->config, "repo.pulls");
-}
-
-/* Itself, or in one of its members. */
-static bool can_use_waiver(struct http_request *req, const char *name)
-{
-    struct registry *r = worker_of(req)->registry;
-    const struct repo *repo = registry_repo(r, name);
-
-    if (!repo)
-        return false;
-    for (const struct repo **member = registry_members(r, &req->arena, repo, REPO_GROUP); *member; member++)
-        if (waiver_is_needed(req, *member, NULL))
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+        if (texts[i] && strcasestr(texts[i], search))
             return true;
-    return waiver_is_needed(req, repo, NULL);
+    return false;
 }
 
-void waiver_create(struct http_request *req, exception_created_fn *then)
+static void list_add(struct exception_list *list, struct exception e)
 {
-    json_t *body = req->call->body;
-    const char *repo = json_string_at(body, "repo");
-    const char *advisory =
-        arena_strdup(&req->arena, typed_trim(&req->arena, json_get_text(body, "advisory")));
-    struct repository_row row;
-    int64_t until_ms;
-    bool is_granted = repo ? api_repository(req, repo, &row) : may_everywhere(req);
-
-    if (!is_granted || !expiry_read(req, &until_ms))
+    if (e.repo && !may_repo(principal_of(list->req), e.repo, REPO_READ))
         return;
-    json_object_set_new(body, "advisory", json_string(advisory));
-    struct findings found = findings_of_advisory(worker_of(req)->reader, &req->arena, advisory);
-    if (repo && !format_enforces(row.type, FORMAT_ADVISORIES) && !format_enforces(row.type, FORMAT_PULL_RULE))
-        reply_warn(req, "no advisories apply to %s repositories, so the waiver has no effect", row.type);
-    if (repo && !type_is_proxy(row.type) && !can_use_waiver(req, repo))
-        reply_fail_input(req, "repo",
-                         "'repo' must be a proxy, or a repository with an advisory or pull rule");
-    else if (found.count && found.items->is_malware)
-        reply_fail_text(req, ERR_BAD_REQUEST,
-                        "this advisory reports malware; allow a single version instead");
-    else
-        exception_propose(req, "waiver.add",
-                          json_pack("{s:s, s:s*, s:s, s:I, s:s}", "advisory", advisory, "repo", repo,
-                                    "reason", json_get_text(body, "reason"), "until_ms", (json_int_t)until_ms,
-                                    "by", principal_of(req)->name),
-                          (struct exception_scope){ waiver_is_needed }, then);
+    if (list->search && !search_matches(list->search, &e))
+        return;
+    list->items = arena_grow(&list->req->arena, list->items, list->count, sizeof *list->items);
+    list->items[list->count++] = e;
 }
 
-void waivers_post(struct http_request *req)
+/* An exempt repository is part of its block, so it has the block's author, reason and end. */
+static void exempt_repositories_add(const struct block *b, void *arg)
 {
-    waiver_create(req, waiver_created);
+    struct exception_list *list = arg;
+    struct arena *a = &list->req->arena;
+    struct exception e = { .kind = EXCEPTION_BLOCK,
+                           .id = b->id,
+                           .subject = arena_strdup(a, b->package),
+                           .version = arena_strdup(a, *b->versions ? b->versions : "*"),
+                           .reason = arena_strdup(a, b->reason),
+                           .by = arena_strdup_or_null(a, b->by),
+                           .created_ms = b->created_ms,
+                           .until_ms = b->until_ms < COOLDOWN_FOREVER_MS ? b->until_ms : 0 };
+
+    for (char *ids = arena_strdup(a, b->exempt); ids;) {
+        e.repo_id = strtoll(strsep(&ids, ","), NULL, 10);
+        e.repo = e.repo_id ? repository_name_of(worker_of(list->req)->reader, a, e.repo_id) : NULL;
+        if (e.repo)
+            list_add(list, e);
+    }
 }
 
-void waivers_delete(struct http_request *req)
+static void list_add_kind(struct exception_list *list, const char *kind)
 {
-    struct waiver *w;
+    struct meta_reader *r = worker_of(list->req)->reader;
+
+    if (strcmp(kind, EXCEPTION_BLOCK) == 0) {
+        blocks_with_exemptions(r, exempt_repositories_add, list);
+        return;
+    }
+    struct exceptions stored = exceptions_of_kind(r, &list->req->arena, kind);
+    for (unsigned i = 0; i < stored.count; i++)
+        list_add(list, stored.items[i]);
+}
+
+/* --- listing --- */
+
+/* The later comparisons keep the order of equal dates the same on every page and node. */
+static int newest_first(const void *left, const void *right)
+{
+    const struct exception *x = left, *y = right;
+
+    if (x->created_ms != y->created_ms)
+        return x->created_ms > y->created_ms ? -1 : 1;
+    if (x->id != y->id)
+        return x->id > y->id ? -1 : 1;
+    if (x->repo_id != y->repo_id)
+        return x->repo_id > y->repo_id ? -1 : 1;
+    int order = strcmp(x->kind, y->kind);
+    if (order == 0)
+        order = strcmp(x->subject, y->subject);
+    return order ? order : strcmp(x->version, y->version);
+}
+
+/* A version's exception overrides only the blocks that are older. */
+static json_t *version_overrides(struct http_request *req, const struct exception *e)
+{
+    const struct repo *repo = registry_repo(worker_of(req)->registry, e->repo);
+    struct version_block *blocks;
+    unsigned count = repo ? version_blocks(req, repo, e->subject, e->version, &blocks) : 0;
+    json_t *ids = json_array();
+
+    for (unsigned i = 0; i < count; i++)
+        if (blocks[i].created_ms <= e->created_ms)
+            json_array_append_new(ids, json_integer(blocks[i].id));
+    return json_pack("{s:b, s:o}", "cooldown", repo && type_is_proxy(repo->type), "blocks", ids);
+}
+
+static json_t *overrides_json(struct http_request *req, const struct exception *e)
+{
+    if (kind_is(e, EXCEPTION_VERSION))
+        return version_overrides(req, e);
+    if (kind_is(e, EXCEPTION_PACKAGE))
+        return json_pack("{s:b, s:[]}", "cooldown", true, "blocks");
+    if (kind_is(e, EXCEPTION_ADVISORY))
+        return json_pack("{s:b, s:[], s:s}", "cooldown", false, "blocks", "advisory", e->subject);
+    return json_pack("{s:b, s:[I]}", "cooldown", false, "blocks", (json_int_t)e->id);
+}
+
+static json_t *exception_json(struct http_request *req, const struct exception *e)
+{
+    struct arena *a = &req->arena;
+    const char *id = exception_id(a, e), *version = strcmp(e->version, "*") == 0 ? NULL : e->version;
+    const char *path = arena_printf(a, "/exceptions/%s", percent_encode(a, id, false));
+
+    return json_pack("{s:s, s:s, s:s, s:s?, s:s?, s:o, s:s?, s:o, s:b, s:o, s:s?, s:{s:s, s:s}}", "id", id,
+                     "kind", e->kind, "subject", e->subject, "version", version, "repo", e->repo, "overrides",
+                     overrides_json(req, e), "reason", e->reason, "expires", api_time(e->until_ms), "active",
+                     is_active(e->until_ms), "created_date", api_time(e->created_ms), "created_by", e->by,
+                     "remove", "method", "DELETE", "path", path);
+}
+
+void exceptions_get(struct http_request *req)
+{
+    struct exception_list list = { .req = req, .search = query_get(&req->arena, req->query, "search") };
+    const char *wanted_kind = query_get(&req->arena, req->query, "kind");
+    json_t *items = json_array();
+    struct page page;
+
+    api_page(req, 20, &page);
+    for (const char *const *kind = kinds; *kind; kind++)
+        if (!wanted_kind || strcmp(wanted_kind, *kind) == 0)
+            list_add_kind(&list, *kind);
+    if (list.count > 0)
+        qsort(list.items, list.count, sizeof *list.items, newest_first);
+    for (unsigned i = 0; i < list.count; i++)
+        if (i / page.size == page.page)
+            json_array_append_new(items, exception_json(req, &list.items[i]));
+    reply_json(req, 200, api_page_json(&page, items, list.count));
+}
+
+/* --- removing --- */
+
+/* Returns NULL if there is no such exception, or the caller is not allowed to see it. */
+static const struct exception *exception_find(struct http_request *req, const char *id)
+{
+    struct exception_list list = { .req = req };
+
+    for (const char *const *kind = kinds; *kind; kind++)
+        if (**kind == *id)
+            list_add_kind(&list, *kind);
+    for (unsigned i = 0; i < list.count; i++)
+        if (strcmp(exception_id(&req->arena, &list.items[i]), id) == 0)
+            return &list.items[i];
+    return NULL;
+}
+
+/* This rewrites the block's whole list. The condition on its tag keeps the request from bringing back a
+ * repository that another request has just removed. */
+static void exempt_repository_remove(struct http_request *req, const struct exception *e)
+{
+    struct meta_reader *r = worker_of(req)->reader;
+    struct arena *a = &req->arena;
+    const char *name = arena_printf(a, "%lld", (long long)e->id);
+    struct config_object object = config_object_get(r, a, "block", name);
+    json_t *others = json_array(), *repo;
+    struct block_row *rows;
+    unsigned count;
+    int64_t total;
+    size_t i;
+
+    block_list(r, a, e->id, NULL, true, 0, 1, &rows, &count, &total);
+    const json_t *exempt = count ? json_in(a, rows->exempt) : NULL;
+    json_array_foreach (exempt, i, repo)
+        if (strcmp(json_string_value(repo), e->repo) != 0)
+            json_array_append(others, repo);
+    json_object_update_new(req->call->object, json_pack("{s:s, s:s, s:s*}", "kind", "block", "name", name,
+                                                        "if_match", object.tag));
+    req->call->owner = object.source;
+    api_propose(req, "block.change", json_pack("{s:I, s:o}", "id", (json_int_t)e->id, "exempt", others),
+                api_done_204);
+}
+
+void exceptions_delete(struct http_request *req)
+{
+    const struct exception *e = exception_find(req, req->params[0]);
+    const char *by = principal_of(req)->name;
     struct why why;
-    unsigned count = waivers_list(worker_of(req)->reader, &req->arena, &w);
-    json_int_t id = api_id(req->params[0]);
 
-    for (; count && w->id != id; count--)
-        w++;
-    if (!count || (w->repo && !may_repo(principal_of(req), w->repo, REPO_READ)))
-        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "waiver '%.40s' not found", req->params[0]), &why);
-    else if (w->repo || may_everywhere(req))
-        api_propose(req, "waiver.remove",
-                    json_pack("{s:I, s:s, s:s*}", "id", id, "advisory", w->advisory, "repo", w->repo),
+    if (!e) {
+        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "no exception has the ID '%.100s'", req->params[0]),
+                     &why);
+        return;
+    }
+    if ((!e->repo || kind_is(e, EXCEPTION_BLOCK)) && !may_everywhere(req))
+        return;
+    if (kind_is(e, EXCEPTION_VERSION))
+        api_propose(req, "cooldown.unrelease",
+                    json_pack("{s:s, s:s, s:s, s:s}", "repo", e->repo, "package", e->subject, "version",
+                              e->version, "by", by),
                     api_done_204);
+    else if (kind_is(e, EXCEPTION_PACKAGE))
+        api_propose(req, "cooldown.unexempt", json_pack("{s:I, s:s}", "id", (json_int_t)e->id, "by", by),
+                    api_done_204);
+    else if (kind_is(e, EXCEPTION_ADVISORY))
+        api_propose(
+            req, "waiver.remove",
+            json_pack("{s:I, s:s, s:s*}", "id", (json_int_t)e->id, "advisory", e->subject, "repo", e->repo),
+            api_done_204);
+    else
+        exempt_repository_remove(req, e);
 }

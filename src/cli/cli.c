@@ -17,9 +17,6 @@
 
 #define CLI(noun, verb, words, least, most, options, signed_in, run, summary, example)                       \
     { noun, verb, words, least, most, options, signed_in, run, summary, example },
-static const struct cli_command older_commands[] = {
-#include "src/cli/older_commands.def"
-};
 static const struct cli_command commands[] = {
 #include "src/cli/commands.def"
 };
@@ -38,12 +35,6 @@ const struct cli_command *cli_commands(unsigned *ret_count)
 {
     *ret_count = sizeof commands / sizeof *commands;
     return commands;
-}
-
-const struct cli_command *cli_older_commands(unsigned *ret_count)
-{
-    *ret_count = sizeof older_commands / sizeof *older_commands;
-    return older_commands;
 }
 
 int cli_version(struct cli *cli, int argc, char **argv)

@@ -64,7 +64,6 @@ struct cli_command {
 
 int cli_main(int argc, char **argv, const char *commit); /* commit: for --version */
 const struct cli_command *cli_commands(unsigned *ret_count);
-const struct cli_command *cli_older_commands(unsigned *ret_count); /* they work, but are not offered */
 
 /* --- options --- */
 const char *cli_option(const struct cli *cli, const char *name); /* NULL: not given */
@@ -204,7 +203,6 @@ int cli_job_started(struct cli *cli, const char *path, json_t *body);
 /* --- the commands --- */
 #define CLI(noun, verb, words, least, most, options, signed_in, run, summary, example)                       \
     int run(struct cli *cli, int argc, char **argv);
-#include "src/cli/older_commands.def"
 #include "src/cli/commands.def"
 
 #endif

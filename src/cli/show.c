@@ -102,12 +102,7 @@ int cli_backup_show(struct cli *cli, int argc, char **argv)
     return listed_show(cli, path, "items", "name", argv[1]);
 }
 
-int cli_exemption_show(struct cli *cli, int argc, char **argv)
+int cli_exception_show(struct cli *cli, int argc, char **argv)
 {
-    return paged_show(cli, "/cooldown/exemptions", argv[0]);
-}
-
-int cli_waiver_show(struct cli *cli, int argc, char **argv)
-{
-    return paged_show(cli, "/waivers", argv[0]);
+    return paged_show(cli, "/exceptions", argv[0]);
 }

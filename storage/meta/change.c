@@ -10,6 +10,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/accounts/role.h"
 #include "pantera/meta/artifacts/recent_fetches.h"
+#include "pantera/meta/policy/exception.h"
 #include "storage/meta/internal.h"
 
 enum key_shape {
@@ -43,7 +44,6 @@ static const struct watched {
     { "storage_alias", GEN_REPO, WHOLE },
     { "repo_key", GEN_REPO, WHOLE },
     { "index_queue", GEN_QUEUE, FIRST_INT },
-    { "cooldown_exemption", GEN_POLICY, WHOLE },
     { "cooldown_seen", GEN_COOLDOWN, INT_AND_TEXT },
     { "auth_provider", GEN_POLICY, WHOLE },
     { "last_sign_in", GEN_USER, FIRST_TEXT },
@@ -53,8 +53,7 @@ static const struct watched {
     { "file_owner", GEN_CLAIM, INT_AND_TEXT },
     { "upstream_purge", GEN_PURGE, FIRST_INT },
     { "cooldown_block", GEN_COOLDOWN, INT_AND_TEXT },
-    { "cooldown_decision", GEN_COOLDOWN, INT_AND_TEXT },
-    { "waiver", GEN_REPO, WHOLE },
+    { "exception", GEN_COOLDOWN, INT_AND_TEXT },
     { "downloaded_version", GEN_USE, SECOND_TEXT },
     { "blob", GEN_BLOB, WHOLE },
     { "artifact", GEN_ARTIFACT, INT_AND_TEXT },
@@ -167,6 +166,18 @@ static void hold_package(struct meta *m, int64_t repo_id, sqlite3_changeset_iter
     sql_end(q);
 }
 
+/* Only the exception for a version names one package. */
+static void hold_exception(struct meta *m, sqlite3_changeset_iter *change, int op)
+{
+    enum { KIND_COLUMN = 3 };
+    const char *kind = text_of(key_value(change, op, KIND_COLUMN));
+
+    if (strcmp(kind, EXCEPTION_PACKAGE) == 0)
+        gen_hold(&m->held, GEN_POLICY, 0);
+    if (strcmp(kind, EXCEPTION_ADVISORY) == 0)
+        gen_hold(&m->held, GEN_REPO, 0);
+}
+
 static void hold(struct meta *m, const struct watched *w, sqlite3_changeset_iter *change, int op)
 {
     uint64_t hash = 0;
@@ -194,6 +205,8 @@ static void hold(struct meta *m, const struct watched *w, sqlite3_changeset_iter
         recent_fetch_note(sqlite3_value_int64(first), text_of(key_value(change, op, 1)));
     if (w->kind == GEN_FOLDER && *text_of(key_value(change, op, 1)) == '/') /* a retired "/FOLDER/" */
         hold_folders(m, sqlite3_value_int64(first), text_of(key_value(change, op, 1)) + 1);
+    if (strcmp(w->table, "exception") == 0)
+        hold_exception(m, change, op);
     if (w->kind == GEN_BLOCK)
         gen_hold(&m->held, GEN_CONTENTS, 0);
     if (w->kind == GEN_COOLDOWN)

@@ -58,7 +58,7 @@ static const struct object_kind {
       "FROM webhook WHERE name = ?1",
       NULL },
     { "block", "SELECT json_array(reason, exempt, until_ms), created_ms FROM block WHERE id = ?1", NULL },
-    { "exemption", "SELECT '[]', created_ms FROM cooldown_exemption WHERE id = ?1", NULL },
+    { "exemption", "SELECT '[]', created_ms FROM exception WHERE kind = 'package' AND id = ?1", NULL },
     { "preset",
       "SELECT p.value, 0 FROM setting s, json_each(s.value) p WHERE s.name = 'presets' AND p.key = ?1",
       NULL },

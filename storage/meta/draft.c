@@ -31,9 +31,10 @@ static const struct copy copies[] = {
     COPY("agent"), /* for the warnings about images in use */
     COPY("auth_provider"),
     COPY_SOME("block", "WHERE substr(created_by, 1, 5) IS NOT 'feed:'"),
-    COPY("cooldown_exemption"),
+    COPY("cooldown_exemption"), /* for the stand-in of `exception` */
     COPY("counter"),
     COPY("deletion_usage"),
+    COPY_SOME("exception", "WHERE kind = 'package'"),
     COPY_SOME("kept_campaign_label", "WHERE source = 'block'"),
     COPY("object_mark"),
     COPY("read_only"),

@@ -236,9 +236,10 @@ bool sql_run_repeatedly_values(struct txn *t, const char *text, const struct sql
 
     sql_bound(q, values);
     while (!is_spent) {
+        int64_t changes = txn_change_count(t); /* sql_changes would miss what the trigger of a view writes */
         check(!sql_row(q));
         sqlite3_reset(q->stmt);
-        if (sql_changes(t) == 0)
+        if (txn_change_count(t) == changes)
             break;
         is_spent = txn_spent(t);
     }

@@ -80,7 +80,7 @@ def catalog_rule():
             catalog = pool.submit(node.admin().get, "/gems/versions")
             while not catalog.done():
                 before = time.monotonic()
-                admin.must("GET", "/waivers")
+                admin.must("GET", "/exceptions")
                 waits.append(time.monotonic() - before)
             catalog.result()
     finally:

@@ -4,6 +4,7 @@ configuration documents."""
 import json
 import pathlib
 
+from compat_exceptions import allow_advisory, listed
 from compat_packages import DRIVERS, publish
 from osv_feeds import CRITICAL, import_records, osv_record, osv_zip
 from pantera import wait_until
@@ -29,7 +30,7 @@ def fill(site):
     assert npm.download(downloader(site), "advised", PACKAGE, "1.0.0").status == 200
     import_records(admin, osv_record(ADVISORY, PACKAGE, "introduced 0, fixed 1.0.1", severity=CRITICAL,
                                      aliases=["CVE-2024-1"]), osv_record(WAIVED, PACKAGE))
-    admin.must("POST", "/waivers", {"advisory": WAIVED, "reason": "not reachable"})
+    allow_advisory(site, WAIVED, reason="not reachable")
     wait_until("the record of the download",
                lambda: site.unrecorded().must("GET", AFFECTED)["downloads"]["total"], pause=0.2)
     (folder / "registry.json").write_text(json.dumps(DOCUMENT))
@@ -38,17 +39,13 @@ def fill(site):
 
 
 def look(site):
-    return site.pages([f"/advisories/{ADVISORY}", "/advisories/CVE-2024-1", "/waivers", "/cooldown/releases",
-                       "/config/objects", "/repositories/from-git"]) | {
+    paths = [f"/advisories/{ADVISORY}", "/advisories/CVE-2024-1", "/config/objects", "/repositories/from-git"]
+    return site.pages(paths) | listed(site, "advisory") | listed(site, "version") | {
         "downloads of a version": site.admin.must("GET", AFFECTED)["downloads"]}
 
 
 def tour(site):
-    admin, version = site.admin, {"artifact": "brief", "version": "1.0.0"}
-    waiver = admin.must("POST", "/waivers", {"advisory": ADVISORY, "reason": "brief"})
-    admin.must("DELETE", f"/waivers/{waiver['id']}")
-    admin.must("POST", "/repositories/released-proxy/cooldown/unblock", version)
-    admin.must("POST", "/repositories/released-proxy/cooldown/unrelease", version)
+    admin = site.admin
     admin.must("DELETE", "/config/objects/role/from-git")
     site.must_run("config apply -f registry.json")
     admin.must("POST", "/cluster/upgrade/hold")

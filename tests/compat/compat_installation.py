@@ -84,6 +84,10 @@ class Installation:
             keys.setdefault("storage", "default")
         self.admin.must("PUT", f"/repositories/{name}", {"repo": {"type": kind, **keys}})
 
+    @property
+    def is_todays(self):
+        return self.program == os.path.abspath(binary())
+
     def repositories(self):
         """The items of all pages."""
         items = []

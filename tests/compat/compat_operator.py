@@ -1,14 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """What scripts and monitoring use: commands and their options, configuration keys, and metrics."""
 import json
-import os
 import pathlib
 import re
 import subprocess
 
-from command_line import FORMER_OPTIONS
 from compat_compare import lost_members
-from pantera import ROOT, binary
+from pantera import ROOT
 
 # Commands whose exit code and JSON are compared, by the release that introduced them. MOCK is the mock's URL.
 # TOKEN is the id of an API token.
@@ -22,7 +20,7 @@ COMMAND_LINES = {
     "0.2.0": ["repo types", "repo types npm-proxy", "repo deleted tidy", "package list npm-hosted",
               "package show npm-hosted @scope/lib", "file list file-hosted", "session list", "mfa status",
               "provider list", "storage list", "settings show", "cooldown show", "cooldown blocked",
-              "cooldown exemptions", "explain npm-group lib", "backup list backups", "read-only list",
+              "explain npm-group lib", "backup list backups", "read-only list",
               "block list", "retention show tidy", "retention run", "check --quick", "job list"],
     "0.3.0": ["preset put made npm MOCK", "preset list", "preset delete made",
               "repo create made npm --set write_policy=once", "package copy promoted @scope/lib 1.0.0 made",
@@ -42,8 +40,8 @@ COMMAND_LINES = {
               "retention show tidy --kept"],
     "0.4.0": ["version", "advisory import osv.zip", "advisory list npm:risky", "advisory show CVE-2024-1",
               "advisory sources", "advisory matches", "advisory preview npm-proxy refuse_from=high",
-              "advisory waivers", "advisory unwaive none", "affected npm:risky@1.0.0", "backup status",
-              "cooldown releases", "cooldown unrelease npm-proxy none 1.0.0", "user roles ann",
+              "affected npm:risky@1.0.0", "backup status",
+              "user roles ann",
               "config schema", "config diff -f registry.json", "config apply -f registry.json",
               "package delete advised none 1.0.0", "package yank pypi-hosted none 1.0.0"],
     "0.5.0": ["repo offline npm-proxy", "repo online npm-proxy", "package show advised risky 1.0.0",
@@ -57,8 +55,8 @@ COMMAND_LINES = {
               "rate top", "rate set keeper 600", "rate list", "rate show keeper", "rate unset keeper",
               "agent --once --name made --from containers.txt", "agent list", "agent show prod",
               "agent delete made --yes", "preset show office", "service show builder", "webhook show ci",
-              "provider show 1", "storage show second", "storage allow-deletions second", "exemption list",
-              "exemption show 1", "waiver list", "waiver show 1", "block show 1", "backup show backups none"],
+              "provider show 1", "storage show second", "storage allow-deletions second",
+              "block show 1", "backup show backups none"],
     "0.7.0": ["status", "repo create made file", "repo create made-group file-group --member file-hosted",
               "repo edit made --set quota=10GB", "repo edit made --unset quota",
               "repo edit made-group --add-member made", "repo edit made-group --remove-member made",
@@ -67,25 +65,21 @@ COMMAND_LINES = {
               "affected npm:risky@1.0.0 --details", "export outgoing second-export --since first-export",
               "package delete audited none 1.0.0 --yes"],
 }
+# What the lines above must say from 0.8.0 on.
+RENAMED = {"repo move": "repo rename", "package move": "package promote", "--days": "--expires",
+           "--repository": "--repo"}
 SETTING = re.compile(r'^(?:KEY|STORE|ENV)\("([^"]+)",\s*(\w+),(?:\s*[a-z][\w.]*,)?(?:\s*(?:NULL|"([^"]*)"),)?'
                      r"\s*(\d+),\s*(\d+),", re.M)
 
 
-def older_commands(site, listed):
-    """The help of the commands that still work, but that `pantera help` no longer lists."""
-    tables = "".join(pathlib.Path(ROOT, "src/cli", name).read_text(encoding="utf-8")
-                     for name in ("older_commands.def", "commands.def"))
-    rows = re.findall(r'^(?:CLI|HIDDEN_ALIAS)\("([^"]+)", "([^"]+)"', tables, re.M)
+def hidden_aliases(site, listed):
+    """The help of the commands that work, but that `pantera help` does not list."""
+    table = pathlib.Path(ROOT, "src/cli/commands.def").read_text(encoding="utf-8")
+    rows = re.findall(r'^HIDDEN_ALIAS\("([^"]+)", "([^"]+)"', table, re.M)
     names = {" ".join(row) for row in rows}
     answers = {name: site.cli(f"help {name} --json") for name in names - {row["name"] for row in listed}}
     return [json.loads(answer.stdout)["commands"][0] | {"name": name}
             for name, answer in answers.items() if answer.returncode == 0]
-
-
-def with_former_names(options):
-    """The help omits an option's former name. test_cli_usage.py checks that it works."""
-    former = dict(FORMER_OPTIONS)
-    return options + [o | {"name": former[o["name"]]} for o in options if o["name"] in former]
 
 
 def offered_options(site):
@@ -95,11 +89,9 @@ def offered_options(site):
     if text.startswith("{"):  # releases up to 0.3.0 print only text
         described, text = json.loads(text), ""
         found = {f"pantera --{option['name']}" for option in described["options"]}
-        for row in described["commands"] + older_commands(site, described["commands"]):
+        for row in described["commands"] + hidden_aliases(site, described["commands"]):
             name = f"pantera {row['name']}"
-            is_todays = site.program == os.path.abspath(binary())
-            options = with_former_names(row["options"]) if is_todays else row["options"]
-            found |= {name, *(f"{name} --{o['name']}" + " VALUE" * bool(o["value"]) for o in options)}
+            found |= {name, *(f"{name} --{o['name']}" + " VALUE" * bool(o["value"]) for o in row["options"])}
     without_examples = re.sub(r"\n\n.*(?=\noptions (?:of|for) all)", "", text, flags=re.S)
     for line in without_examples.splitlines():
         if row := re.match(r"  (pantera(?: completion|(?: [a-z][a-z-]*(?= |$))+))", line):
@@ -114,6 +106,8 @@ def offered_options(site):
 
 def run_commands(site, mock_url):
     def run(line):
+        if site.is_todays or site.release.at_least("0.8.0"):
+            line = re.sub("|".join(RENAMED), lambda found: RENAMED[found[0]], line)
         return site.cli(line.replace("MOCK", mock_url).replace("TOKEN", site.kept.get("traced token", "")))
 
     return {f"pantera {line} --json (#{number})": run(f"{line} --json")

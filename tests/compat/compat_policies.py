@@ -2,6 +2,7 @@
 """What administrators decide: settings, cooldowns, blocks, retention, signing keys and read-only marks."""
 import os
 
+from compat_exceptions import allow_package, listed
 from compat_packages import DRIVERS, VERSIONS, content, publish, remote
 from oci import sha
 from pantera import wait_until
@@ -40,8 +41,7 @@ def fill_cooldown(site, upstream):
     admin.must(
         "POST", "/repositories/released-proxy/cooldown/unblock", {"artifact": "lib", "version": "1.0.0"}
     )
-    admin.must("POST", "/cooldown/exemptions", {"repo": "exempt-proxy", "package": "lib", "version": "1.1.*",
-                                                "reason": "ours"})
+    allow_package(site, "lib", repo="exempt-proxy", version="1.1.*", reason="ours")
     held = [status for statuses in cooled_downloads(site).values() for status in statuses].count(403)
     assert held == 4, "each proxy has two versions, of which one is released and one is exempt"
     # The node stores what it has held back after it has answered.
@@ -91,8 +91,9 @@ def fill_retention(site):
 def look(site):
     admin = site.admin
     seen = {"a file behind a prefix": content(admin.get("/behind/file-hosted/imported.txt"))}
-    seen |= site.pages(["/settings", "/admin/auth-settings", "/cooldown/config", "/cooldown/exemptions",
+    seen |= site.pages(["/settings", "/admin/auth-settings", "/cooldown/config",
                         "/cooldown/blocked", "/cooldown/overview?size=100", "/audit?action=user.put"])
+    seen |= listed(site, "package")
     seen["cooldown"] = cooled_downloads(site)
     if site.release.at_least("0.2.0"):
         seen |= {path: admin.get(path).body for path in PUBLIC_KEYS}

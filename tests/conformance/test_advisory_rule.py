@@ -79,9 +79,10 @@ def test_every_answer_follows_the_rule_and_its_waiver(place, name):
         if name != "conan":  # its index lists the revisions of one version
             assert s.listed(repo) == (1 if is_refused else 3)
             assert shown.get("fixed", "").endswith("1.4.0") == is_refused
-    waiver = s.admin.must("POST", "/waivers", {"advisory": s.alias.lower(), "reason": "not reachable"})
+    waiver = s.admin.must("POST", "/exceptions",
+                          {"finding": True, "subject": s.alias.lower(), "reason": "not reachable"})
     assert s.statuses() == ALL
-    s.admin.must("DELETE", f"/waivers/{waiver['id']}")
+    s.admin.must("DELETE", f"/exceptions/{waiver['id']}")
     assert s.statuses() == ONLY_THE_FIX
 
 
@@ -160,7 +161,7 @@ def test_waivers_and_releases_end_by_themselves(place):
     waived, released = AffectedPackage(place), AffectedPackage(place, prefix="MAL")
     waived.rule(refuse_from="low")
     terms = {"reason": "for a moment", "expires": "8s"}
-    place.admin.must("POST", "/waivers", {"advisory": waived.id, "repo": waived.proxy, **terms})
+    place.admin.must("POST", "/exceptions", {"subject": waived.id, "repo": waived.proxy, **terms})
     version = {"artifact": f"{released.package}@1.2.0"}
     place.admin.must("POST", f"{released.path}/cooldown/unblock", version | terms)
     assert (waived.listed(), released.listed(), released.statuses()) == (3, 2, [200, 403, 200])
@@ -173,11 +174,12 @@ def test_a_release_of_malware_is_confirmed_listed_and_taken_back(place):
     s, cli = AffectedPackage(place, prefix="MAL"), place.cli
     fix = s.explained(repository=s.proxy, package=f"{s.package}@1.2.0")["steps"][-1]["fix"]
     assert s.admin.api(fix["method"], fix["path"], fix["body"]).status == 409
-    cli("cooldown", "release", s.proxy, s.package, "1.2.0", "--reason", "research", "--yes")
+    made = cli.json("allow", s.package, "1.2.0", "--repo", s.proxy, "--reason", "research",
+                    "--override-blocks")
     assert s.statuses() == [200, 403, 200]
-    assert cli.json("cooldown", "releases")[0]["reason"] == "research"
+    assert cli.json("exception", "show", made["id"])["reason"] == "research"
     assert cli.json("block", "list", "--search", s.package)[0]["released"] == [f"{s.proxy}@1.2.0"]
-    cli("cooldown", "unrelease", s.proxy, s.package, "v1.2.0")
+    cli("exception", "remove", made["id"])
     assert s.statuses() == ONLY_THE_FIX
 
 
@@ -186,16 +188,14 @@ def test_a_waiver_holds_only_in_its_proxy_and_a_release_is_no_waiver(place):
     s, cli = AffectedPackage(place), place.cli
     assert cli.json("advisory", "preview", s.proxy, "advisories.refuse_from=low")["has_advisories"]
     s.rule(refuse_from="low")
-    cli("advisory", "waive", s.id, place.proxy(s.kind, s.hosted), "--reason", "elsewhere")
-    cli("cooldown", "release", s.proxy, s.package, "1.2.0")
+    waiver = cli.json("allow", s.id, "--repo", place.proxy(s.kind, s.hosted), "--reason", "elsewhere")
+    cli("allow", s.package, "1.2.0", "--repo", s.proxy, "--reason", "needed")
     assert s.statuses() == ONLY_THE_FIX
-    waiver = cli.json("advisory", "waivers")[0]
-    assert waiver["packages"] == [f"npm:{s.package}"]
     place.nodes[0].admin().put_role("watcher", {"api_cooldown_permissions": ["read"]})
     place.nodes[0].admin().put_user("watcher", roles=["watcher"])
     watcher = place.nodes[0].admin().login("watcher", PASSWORD)
-    assert [watcher.must("GET", path)["total"] for path in ("/waivers", "/cooldown/releases")] == [0, 0]
-    cli("advisory", "unwaive", str(waiver["id"]))
+    assert watcher.must("GET", "/exceptions")["total"] == 0
+    cli("exception", "remove", waiver["id"])
 
 
 @one_node

@@ -154,7 +154,8 @@ def test_decisions_read_the_same_spellings(site, kind, how):
         site.admin.must("POST", f"/repositories/{cached.proxy}/cooldown/unblock", {"artifact": s.written})
     else:
         site.admin.must(
-            "POST", "/cooldown/exemptions", {"repo": cached.proxy, "package": s.written, "reason": "ok"}
+            "POST", "/exceptions",
+            {"kind": "package", "repo": cached.proxy, "subject": s.written, "reason": "ok"}
         )
     cached.cache([s.version])
     for repo in (cached.proxy, cached.group):

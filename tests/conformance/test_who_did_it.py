@@ -45,7 +45,7 @@ def event_of(bench, entry):
 def test_one_command_says_who_deleted_a_version(bench, cli, kind):
     repo, package, *versions = published(bench, kind)
     for version in versions:  # The last version takes the package's documents with it.
-        question = ["audit", "--repository", repo, "--package", package, "--version", version]
+        question = ["audit", "--repo", repo, "--package", package, "--version", version]
         assert "artifact.delete" not in cli(*question)
         cli("package", "delete", repo, package, version)
         newest = cli(*question).splitlines()[1]

@@ -36,14 +36,14 @@ def test_a_release_is_moved_and_deleted(place, cli, kind):
     def versions(repo):
         return [kind.versions(place.admin, repo, name) for name in names]
 
-    assert len(cli.json("package", "move", staging, "*", version, target, "--dry-run")) == 2
+    assert len(cli.json("package", "promote", staging, "*", version, target, "--dry-run")) == 2
     assert versions(target) == [set(), set()]
-    assert [len(cli.json("package", "move", staging, "*", version, target)) for _ in range(2)] == [2, 0]
+    assert [len(cli.json("package", "promote", staging, "*", version, target)) for _ in range(2)] == [2, 0]
     assert (versions(staging), versions(target)) == ([{"1.0.0"}, set()], [{"1.1.0"}, {"1.1.0"}])
     assert len(cli.json("package", "delete", target, "*", version, "--dry-run")) == 2
     assert [len(cli.json("package", "delete", target, "*", version)) for _ in range(2)] == [2, 0]
     assert versions(target) == [set(), set()]
-    cli("package", "move", staging, "*", version, target, code=NOT_FOUND)
+    cli("package", "promote", staging, "*", version, target, code=NOT_FOUND)
 
 
 def coordinates(text):
@@ -79,7 +79,7 @@ def maven_build(place):
 def test_parents_and_dependencies_go_first(cli, maven_build):
     staging, target = maven_build
     for flags in (["--dry-run"], []):
-        moved = cli.json("package", "move", staging, "com.acme:*", "1.4", target, *flags)
+        moved = cli.json("package", "promote", staging, "com.acme:*", "1.4", target, *flags)
         assert packages_in(moved) == ["com.acme:root", "com.acme:lib", "com.acme:app"]
         sibling, bom = (line for line in cli.err.splitlines() if "warning" in line)
         assert "com.acme.tools:plugin 1.4 does not match" in sibling and "depends on com.acme:bom 7" in bom
@@ -121,7 +121,8 @@ def test_a_maven_relocation_follows_its_target(place, cli, relocation):
         deploy(place, staging, f"com.acme:{artifact}:1",
                f"<distributionManagement><relocation>{relocation}</relocation></distributionManagement>")
     deploy(place, staging, "com.acme:new:1")
-    assert packages_in(cli.json("package", "move", staging, "com.acme:*", "1", target))[0] == "com.acme:new"
+    assert packages_in(cli.json("package", "promote", staging, "com.acme:*", "1",
+                                target))[0] == "com.acme:new"
 
 
 @pytest.mark.parametrize("build", MANAGING_BUILDS.values(), ids=list(MANAGING_BUILDS))
@@ -130,7 +131,7 @@ def test_a_maven_pom_follows_the_modules_that_it_manages_unless_they_need_it(pla
     for artifact, more in build.items():
         deploy(place, staging, f"com.acme:{artifact}:1", more)
     for flags in (["--dry-run"], []):
-        moved = cli.json("package", "move", staging, "com.acme:*", "1", target, *flags)
+        moved = cli.json("package", "promote", staging, "com.acme:*", "1", target, *flags)
         assert packages_in(moved) == [f"com.acme:{artifact}" for artifact in build]
         assert "warning" not in cli.err
 
@@ -148,7 +149,7 @@ def test_a_maven_bom_alone_warns_about_its_modules(place):
 def test_one_conflict_stops_the_release_before_any_change(place, cli, maven_build):
     staging, target = maven_build
     deploy(place, target, "com.acme:app:1.4", content="another build")
-    cli("package", "move", staging, "com.acme:*", "1.4", target, code=FAILED)
+    cli("package", "promote", staging, "com.acme:*", "1.4", target, code=FAILED)
     assert "different content" in cli.err
     assert [item["title"] for item in cli.json("package", "list", target)] == ["com.acme:app"]
 
@@ -194,10 +195,10 @@ def test_a_deleted_release_stops_its_rebuild_until_it_is_freed(place, cli):
     cli("package", "delete", target, "com.acme:*", "1.0")
     for module in ("com.acme:a:1.0", "com.acme:b:1.0"):
         deploy(place, staging, module, content="rebuilt")
-    cli("package", "move", staging, "com.acme:*", "1.0", target, code=FAILED)
+    cli("package", "promote", staging, "com.acme:*", "1.0", target, code=FAILED)
     assert "package free" in cli.err and cli.json("package", "list", target) == []
     cli("package", "free", target, "com.acme:*", "1.0")
-    assert len(cli.json("package", "move", staging, "com.acme:*", "1.0", target)) == 2
+    assert len(cli.json("package", "promote", staging, "com.acme:*", "1.0", target)) == 2
 
 
 def test_a_broken_deploy_is_repeated_without_an_administrator(place, cli):

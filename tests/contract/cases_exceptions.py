@@ -1,21 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Releases, waivers, and the preview of the rule for advisories."""
+"""Exceptions, and the preview of the rule for advisories."""
 
 from suite import case
-
-
-@case("GET /cooldown/releases", "200")
-def _(s):
-    s.expect(204, "POST", f"/repositories/{s.repo()}/cooldown/unblock", {"artifact": "a", "version": "1"})
-    assert s.expect(200, "GET", "/cooldown/releases").json()["items"][0]["active"]
-
-
-@case("POST /repositories/:name/cooldown/unrelease", "204, 404")
-def _(s):
-    url, version = f"/repositories/{s.repo()}/cooldown", {"artifact": "a", "version": "1"}
-    s.expect(204, "POST", f"{url}/unblock", version)
-    s.expect(204, "POST", f"{url}/unrelease", version)
-    s.expect(404, "POST", f"{url}/unrelease", version)
 
 
 @case("GET /repositories/:name/advisory-preview", "200, 400")
@@ -23,26 +9,6 @@ def _(s):
     url = f"/repositories/{s.repo()}/advisory-preview"
     assert s.expect(200, "GET", f"{url}?refuse_from=low").json()["items"] == []
     s.expect(400, "GET", f"{url}?refuse_from=hihg")
-
-
-@case("POST /waivers", "201, 400, 404")
-def _(s):
-    s.expect(404, "POST", "/waivers", {"advisory": "CVE-2026-1", "reason": "a", "repo": "nonexistent"})
-    s.expect(201, "POST", "/waivers", {"advisory": "CVE-2026-1", "reason": "not reachable"})
-    s.expect(400, "POST", "/waivers", {"advisory": "CVE-2026-1"})
-
-
-@case("GET /waivers", "200")
-def _(s):
-    s.expect(201, "POST", "/waivers", {"advisory": "CVE-2026-2", "reason": "not reachable"})
-    assert s.expect(200, "GET", "/waivers").json()["items"][0]["active"]
-
-
-@case("DELETE /waivers/:id", "204, 404")
-def _(s):
-    waiver = s.expect(201, "POST", "/waivers", {"advisory": "CVE-2026-3", "reason": "not reachable"}).json()
-    s.expect(204, "DELETE", f"/waivers/{waiver['id']}")
-    s.expect(404, "DELETE", f"/waivers/{waiver['id']}")
 
 
 @case("POST /repositories/:name/cooldown/unblock", "409 for malware")
@@ -56,6 +22,9 @@ def _(s):
 @case("POST /exceptions", "201, 400, 404, 409")
 def _(s):
     body = {"subject": "tool", "version": "1", "repo": s.repo(), "reason": "needed"}
+    for bad in ({"reason": ""}, {"subject": ""}, {"subject": 5}, {"expires": "2020-01-01"},
+                {"expires": "soon"}, {"kind": "block"}, {"z": 1}):
+        s.expect(400, "POST", "/exceptions", body | bad)
     s.expect(400, "POST", "/exceptions", {"subject": "tool"})
     s.expect(404, "POST", "/exceptions", {**body, "repo": "nonexistent"})
     block = s.expect(201, "POST", "/blocks", {"format": "file", "package": "tool", "reason": "license"})
@@ -68,6 +37,16 @@ def _(s):
 def _(s):
     s.expect(201, "POST", "/exceptions", {"subject": "CVE-2026-4", "reason": "not reachable"})
     assert s.expect(200, "GET", "/exceptions?search=CVE-2026-4").json()["items"][0]["kind"] == "advisory"
+
+
+@case("DELETE /exceptions/:id", "204, then 404")
+def _(s):
+    for body in ({"subject": "x"}, {"subject": "CVE-2026-3"},
+                 {"subject": "x", "version": "1", "repo": s.repo()}):
+        made = s.expect(201, "POST", "/exceptions", body | {"reason": "needed"}).json()["id"]
+        s.expect(204, "DELETE", f"/exceptions/{made}", shape="")
+        for gone in (made, made[1:], "p", "p99999999999999999999999"):
+            s.expect(404, "DELETE", f"/exceptions/{gone}")
 
 
 @case("GET /cooldown/fixes", "200")

@@ -80,7 +80,6 @@ UNREACHABLE = {
     "POST /cluster/members: 200": MEMBERS,
     "POST /cluster/members: 409": MEMBERS,
     "DELETE /cluster/members/{}: 200": MEMBERS,
-    "POST /cooldown/exemptions: 409": "a thousand of them are not made here",
     "DELETE /repositories/{}/packages/{}: 409": "a platform of an image: test_pages.py",
     "POST /check: 409": JOBS,
     "POST /backups: 409": JOBS,

@@ -3,7 +3,6 @@
 import contextlib
 import json
 import os
-import pathlib
 import pty
 import re
 import subprocess
@@ -22,9 +21,6 @@ def table():
 
 
 TABLE = table()
-# The present and the former name of each renamed option.
-FORMER_OPTIONS = re.findall(r'^FORMERLY\("(.*)", "(.*)"\)',
-                            pathlib.Path(ROOT, "src/cli/usage/options.def").read_text(), re.M)
 
 
 class Cli:

@@ -111,6 +111,14 @@ ACCEPTED = [
              "show a generic file under its path"),
     Accepted("0.7.0", r"/cooldown/overview\S*\.repos was .*'file-proxy'.*, is (?!.*'file-proxy')",
              "moves from `repos` to `not_covered`"),
+    Accepted("0.8.0", r"/api/v1/(cooldown/(exemptions|releases)|waivers|\S+/cooldown/unrelease)\b",
+             "DELETE /api/v1/exceptions/ID"),
+    Accepted("0.8.0", r"/api/v1/exceptions\b.*\.remove\.body is gone", "DELETE /api/v1/exceptions/ID"),
+    Accepted("0.7.0", r"^pantera (cooldown (un)?(release|exempt)|advisory (un)?waive|exemption|waiver)"
+             r".* is gone", "pantera exception remove"),
+    Accepted("0.7.0", r"^pantera (repo|package) move\b.* is gone", "pantera repo rename"),
+    Accepted("0.7.0", r"^pantera (.* --(days|repository|resource_type|q|sort_dir)|audit --(from|to))"
+             r"( VALUE)? is gone", "--sort-dir"),
 ]
 
 

@@ -279,18 +279,8 @@ class RouteObjects:
         return "sha256:" + "0" * 64
 
     @once
-    def waiver(self):
-        return self.must("POST", f"{API}/waivers", {"advisory": self.new, **REASON})["id"]
-
-    @once_per_repository
-    def released(self):
-        version = {"artifact": "lib", "version": "1.0.0"}
-        self.must("POST", f"{API}/repositories/{self.repo}/cooldown/unblock", version)
-        return version
-
-    @once
-    def exemption(self):
-        return self.must("POST", f"{API}/cooldown/exemptions", {"package": self.new, **REASON})["id"]
+    def exception(self):
+        return self.must("POST", f"{API}/exceptions", {"subject": self.new, **REASON})["id"]
 
     @once
     def agent(self):
@@ -436,9 +426,8 @@ PARAMETERS = {
     "trust-rules/:name": "trust_rule",
     "webhooks/:name": "webhook",
     "deliveries/:event": "delivery",
-    "exemptions/:id": "exemption",
+    "exceptions/:id": "exception",
     "scans/:digest": "digest",
-    "waivers/:id": "waiver",
     "jobs/:id": "job",
     "deletions/:id": "deletion",
     "storages/:name": "storage",
@@ -554,13 +543,10 @@ EXAMPLES = {
     "settings_prefixes_put": Example({"prefixes": ["prefix"]}),
     "settings_section_put": Example({"connection_timeout": 15000}),
     "cooldown_config_put": Example({"enabled": False, "minimum_allowed_age": "5d"}),
-    "cooldown_exemptions_post": lambda s: Example({"package": s.new, **REASON}),
     "cooldown_unblock_post": Example({"artifact": "lib", "version": "1.0.0"}),
-    "cooldown_unrelease_post": lambda s: Example(s.released),
     "affected_post": lambda s: Example({"questions": [{"q": "npm:a"}]}),
     "scans_put": lambda s: Example({"bomFormat": "CycloneDX"}),
-    "exceptions_post": lambda s: Example({"subject": s.new, **REASON}),
-    "waivers_post": lambda s: Example({"advisory": s.new, **REASON}),
+    "exceptions_post": lambda s: Example({"kind": "package", "subject": s.new, **REASON}),
     "blocks_post": lambda s: Example({"format": "npm", "package": s.new, **REASON}),
     "blocks_put": Example({"reason": "another"}),
     "advisories_import": Example({"source": "example", "records": [{"id": "GHSA-1"}]}),

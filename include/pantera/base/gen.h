@@ -16,7 +16,7 @@
 enum gen_kind {
     /* kind          hash for gen_get               what has changed */
     GEN_USER,     /* of the user's name             the user, its roles, tokens, second factor */
-    GEN_POLICY,   /* 0                              implied roles, settings, keys, providers, exemptions */
+    GEN_POLICY,   /* 0                              implied roles, settings, keys, providers, exceptions */
     GEN_REPO,     /* 0                              repositories, storage aliases and waivers */
     GEN_ARTIFACT, /* gen_artifact_hash(repo, path)  the artifact at a path */
     GEN_BLOB,     /* 0                              a blob's missing object was replaced */

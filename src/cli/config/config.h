@@ -56,6 +56,7 @@ struct config_kind {
     bool immutable; /* it has neither GET nor PUT, so a change replaces it */
     bool has_secrets;
     struct config_link links[4];
+    void (*from_api)(json_t *listed); /* gives a listed item the keys of the document; or NULL */
     /* Only for sections that are lists: a name that is equal for all spellings. NULL: `why` has the
      * reason. */
     const char *(*identify)(struct arena *a, const json_t *value, struct why *why);

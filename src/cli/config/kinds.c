@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The table of the kinds of objects, and how their form in a document differs from that in the API. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "pantera/base/clock.h"
@@ -41,6 +42,24 @@ static const char *block_identify(struct arena *a, const json_t *value, struct w
 static bool block_is_configuration(const json_t *listed)
 {
     return !strchr(json_get_text(listed, "created_by"), ':');
+}
+
+/* An exemption is the API's exception of the kind `package`. The exemption 3 has the ID "p3". */
+static void exemption_from_api(json_t *listed)
+{
+    const char *version = json_string_at(listed, "version");
+    json_int_t number = strtoll(json_get_text(listed, "id") + strlen("p"), NULL, 10);
+
+    json_object_update_new(listed,
+                           json_pack("{s:I, s:s, s:s}", "id", number, "package",
+                                     json_get_text(listed, "subject"), "version", version ? version : "*"));
+}
+
+static void exemption_to_api(json_t *body)
+{
+    json_object_set_new(body, "kind", json_string("package"));
+    json_object_set(body, "subject", json_object_get(body, "package"));
+    json_object_del(body, "package");
 }
 
 static const char *exemption_identify(struct arena *a, const json_t *value, struct why *why)
@@ -203,10 +222,11 @@ const struct config_kind config_kinds[CONFIG_KINDS] = {
         .identify = block_identify, .is_configuration = block_is_configuration, .prepare = block_prepare,
     },
     [CONFIG_EXEMPTION] = {
-        "exemption", "exemptions", "cooldown/exemptions", .paged = true, .by_id = true, .immutable = true,
+        "exemption", "exemptions", "exceptions", .list_query = "kind=package", .schema = "Exemption",
+        .paged = true, .by_id = true, .immutable = true,
         .defaults = "{\"repo\": null, \"version\": \"*\", \"expires\": null}",
         .links = { { "repo", .to = CONFIG_REPOSITORY } },
-        .identify = exemption_identify, .prepare = exemption_prepare,
+        .from_api = exemption_from_api, .identify = exemption_identify, .prepare = exemption_prepare,
     },
     [CONFIG_PRESET] = { "preset", "presets", "presets", .list_member = "presets" },
     [CONFIG_ROLE] = {
@@ -286,6 +306,8 @@ const char *config_address(struct config_run *run, const struct config_item *o)
                         cli_path(run->cli, "storages", path_file_name(o->name), ""));
     if (kind->by_id && !o->id)
         return arena_printf(run->arena, "/%s", kind->collection);
+    if (o->kind == CONFIG_EXEMPTION)
+        return arena_printf(run->arena, "/%s/p%s", kind->collection, o->id);
     return arena_printf(run->arena, "/%s/%s", kind->collection,
                         o->id ? o->id : percent_encode(run->arena, o->name, true));
 }
@@ -318,6 +340,8 @@ json_t *config_body(struct config_run *run, const struct config_item *o, json_t 
     json_t *body = json_in(run->arena, json_copy(value));
     if (config_kinds[o->kind].name_key)
         json_object_set_new(body, config_kinds[o->kind].name_key, json_string(o->name));
+    if (o->kind == CONFIG_EXEMPTION)
+        exemption_to_api(body);
     if (o->kind == CONFIG_USER) {
         json_object_set(body, "password", json_object_get(body, CONFIG_PASSWORD));
         json_object_del(body, CONFIG_PASSWORD);

@@ -89,7 +89,8 @@ static void listed_add(struct config_run *run, enum config_kind_id id, json_t *i
         name = kind->identify(run->arena, item, NULL);
     struct config_item *o = config_find_or_add(run, id, name ? name : number);
     /* Of two equal exemptions, the one from a file counts, and otherwise an active one. */
-    if (o->listed && (config_mark(run, o) || json_is_false(json_object_get(item, "active"))))
+    bool is_from_file = config_mark(run, &(struct config_item){ .kind = id, .name = o->name, .id = number });
+    if (o->listed && !is_from_file && (config_mark(run, o) || json_flag_at(o->listed, "active")))
         return;
     o->listed = item;
     o->id = number;
@@ -111,8 +112,11 @@ static int collection_list(struct config_run *run, enum config_kind_id id, int t
             strbuf_printf(&path, "&%s", kind->list_query);
         struct config_answer answer = get_tolerating(run, path.text, tolerated);
         json_t *items = member ? json_object_get(answer.body, member) : answer.body;
-        json_array_foreach (items, i, item)
+        json_array_foreach (items, i, item) {
+            if (kind->from_api)
+                kind->from_api(item);
             listed_add(run, id, item);
+        }
         if (!json_is_true(json_object_get(answer.body, "hasMore")))
             return answer.status;
     }

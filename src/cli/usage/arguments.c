@@ -20,10 +20,8 @@ static bool option_find_anywhere(const char *name, struct option_row *ret)
     const struct cli_command *commands = cli_commands(&count);
 
     for (unsigned i = 0; i < count; i++)
-        if (option_find(&commands[i], option_present_name(&commands[i], name), ret)) {
-            (void)snprintf(ret->name, sizeof ret->name, "%s", name); /* The command will decide. */
+        if (option_find(&commands[i], name, ret))
             return true;
-        }
     return false;
 }
 
@@ -176,9 +174,7 @@ static void command_refuse(struct cli *cli, const char *noun, const char *verb)
 {
     const char *verbs = noun_verbs(cli, noun), *meant;
 
-    if (noun_is_older(noun)) {
-        cli_say("%s requires a subcommand: create, list, show or delete; " OLDER_ADVICE, noun);
-    } else if (!*verbs) {
+    if (!*verbs) {
         meant = command_suggest_for_verb(cli, noun, verb);
         if (!meant)
             meant = command_word_suggest(NULL, noun);
@@ -239,7 +235,7 @@ static void version_split(struct arena *a, const struct cli_command *command, st
 const struct cli_command *arguments_take_command(struct cli *cli, struct arguments *arguments)
 {
     const char *noun = arguments->words[0], *verb = arguments->count > 1 ? arguments->words[1] : NULL;
-    bool has_verb = verb && (*noun_verbs(cli, noun) || noun_is_older(noun));
+    bool has_verb = verb && *noun_verbs(cli, noun);
     const struct cli_command *command = command_find(noun, has_verb ? verb : NULL);
 
     if (command) {
@@ -249,8 +245,6 @@ const struct cli_command *arguments_take_command(struct cli *cli, struct argumen
         arguments->words += used;
         arguments->count -= used;
         version_split(&cli->arena, command, arguments);
-        for (struct cli_option *o = cli->options; o < cli->options + cli->option_count; o++)
-            o->name = option_present_name(command, o->name);
         return command;
     }
     if (arguments->unknown) /* its value may have been taken for the noun */

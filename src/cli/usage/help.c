@@ -74,8 +74,6 @@ void help_overview(FILE *out)
 static void command_explain(struct cli *cli, const struct cli_command *command)
 {
     printf("usage: %s\n\n%s.\n", command_line(cli, command, command->words), command->summary);
-    if (command_is_older(command))
-        puts("This command still works, but " OLDER_ADVICE ".");
     if (*command_aliases(&cli->arena, command))
         printf("Also available as: %s.\n", command_aliases(&cli->arena, command));
     options_print(cli, "options", command->options, command->noun);
@@ -145,8 +143,6 @@ int help_show(struct cli *cli, struct arguments *topic)
     const char *noun = topic->count ? topic->words[0] : NULL;
     const struct cli_command *command = NULL;
 
-    if (topic->count == 1 && noun_is_older(noun))
-        noun = "exception";
     if (noun && (topic->count > 1 || !*noun_verbs(cli, noun))) {
         command = arguments_take_command(cli, topic);
         if (!command)

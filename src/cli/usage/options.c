@@ -6,20 +6,8 @@
 
 static const struct option_row option_rows[] = {
 #define OPTION(...) { __VA_ARGS__ },
-#define FORMERLY(...)
 #include "src/cli/usage/options.def"
 #undef OPTION
-#undef FORMERLY
-};
-
-static const struct {
-    const char *name, *former;
-} former_names[] = {
-#define OPTION(...)
-#define FORMERLY(...) { __VA_ARGS__ },
-#include "src/cli/usage/options.def"
-#undef OPTION
-#undef FORMERLY
 };
 
 bool option_next(const char **list, const char *noun, struct option_row *ret)
@@ -49,16 +37,6 @@ static bool option_is_listed(const char *list, const char *noun, const char *nam
         if (strcmp(ret->name, name) == 0)
             return true;
     return false;
-}
-
-const char *option_present_name(const struct cli_command *command, const char *typed)
-{
-    struct option_row row;
-
-    for (size_t i = 0; i < sizeof former_names / sizeof *former_names; i++)
-        if (strcmp(former_names[i].former, typed) == 0 && option_find(command, former_names[i].name, &row))
-            return former_names[i].name;
-    return typed;
 }
 
 bool option_find(const struct cli_command *command, const char *name, struct option_row *ret)

@@ -30,8 +30,6 @@ struct option_row {
 bool option_next(const char **list, const char *noun, struct option_row *ret);
 /* Finds one of the common options, or of those of `command`, which may be NULL. */
 bool option_find(const struct cli_command *command, const char *name, struct option_row *ret);
-/* Translates the former name of one of the command's options. Returns any other name as it is. */
-const char *option_present_name(const struct cli_command *command, const char *typed);
 
 /* --- arguments.c: false and NULL mean that the error was printed --- */
 
@@ -56,9 +54,6 @@ void nouns_print(FILE *out);
 
 const char *verb_in_full(const char *verb);                                 /* "list" for "ls" */
 const struct cli_command *command_find(const char *noun, const char *verb); /* verb NULL: the noun alone */
-bool command_is_older(const struct cli_command *command);                   /* it is in older_commands.def */
-bool noun_is_older(const char *noun);                                       /* all its commands are */
-#define OLDER_ADVICE "`pantera allow` and `pantera exception` replace it"
 const char *verb_advice(const char *noun, const char *verb); /* why there is no such command, or NULL */
 const char *noun_alias(const char *noun, unsigned position); /* a verb; NULL after the last one */
 const char *command_aliases(struct arena *a, const struct cli_command *command); /* "role create", or "" */

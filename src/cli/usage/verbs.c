@@ -45,12 +45,11 @@ static bool alias_means(const struct alias *alias, const struct cli_command *com
     return command->verb ? *rest == ' ' && strcmp(rest + 1, command->verb) == 0 : *rest == '\0';
 }
 
-static const struct cli_command *command_find_in(const struct cli_command *(*table)(unsigned *ret_count),
-                                                 const char *noun, const char *verb)
+const struct cli_command *command_find(const char *noun, const char *verb)
 {
     const struct alias *alias = verb ? alias_find(noun, verb_in_full(verb)) : NULL;
     unsigned count;
-    const struct cli_command *commands = table(&count);
+    const struct cli_command *commands = cli_commands(&count);
 
     for (const struct cli_command *command = commands; command < commands + count; command++) {
         if (alias && alias_means(alias, command))
@@ -61,23 +60,6 @@ static const struct cli_command *command_find_in(const struct cli_command *(*tab
             return command;
     }
     return NULL;
-}
-
-const struct cli_command *command_find(const char *noun, const char *verb)
-{
-    const struct cli_command *command = command_find_in(cli_commands, noun, verb);
-
-    return command ? command : command_find_in(cli_older_commands, noun, verb);
-}
-
-bool command_is_older(const struct cli_command *command)
-{
-    return command_find_in(cli_older_commands, command->noun, command->verb) != NULL;
-}
-
-bool noun_is_older(const char *noun)
-{
-    return command_find_in(cli_older_commands, noun, "show") != NULL;
 }
 
 const char *verb_advice(const char *noun, const char *verb)

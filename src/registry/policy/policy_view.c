@@ -149,17 +149,16 @@ static void refusals_load(struct policy_view *v, struct meta_reader *r, const st
 
 static void exemptions_load(struct policy_view *v, struct meta_reader *r, const char *key)
 {
-    struct cooldown_exemption *list;
     struct arena a;
-    unsigned count;
 
     arena_init(&a);
-    cooldown_exemptions(r, &a, v->repo_id, &list, &count);
-    for (unsigned i = 0; i < count; i++) {
+    struct exceptions all = exceptions_of_packages(r, &a, v->repo_id);
+    const struct exception *list = all.items;
+    for (unsigned i = 0; i < all.count; i++) {
         /* A pattern, or an exemption for all proxies, could reach a namesake in another registry. */
         bool is_of_synonym = v->synonym && list[i].repo_id &&
                              strcmp(exempted_read(&a, v->type, &list[i]).key, v->synonym) == 0;
-        if (*key && !is_of_synonym && !exemption_names(&a, v->type, &list[i], key))
+        if (*key && !is_of_synonym && !exception_names(&a, v->type, &list[i], key))
             continue;
         struct exempted what = exempted_read(&v->arena, v->type, &list[i]);
         if (is_of_synonym)

@@ -6,6 +6,7 @@
 
 #include "pantera/base/strbuf.h"
 #include "pantera/meta/policy/cooldown.h"
+#include "pantera/meta/policy/exception.h"
 #include "pantera/registry/document.h"
 #include "src/registry/internal.h"
 

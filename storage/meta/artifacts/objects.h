@@ -59,7 +59,7 @@ const char *store_needed_by(struct txn *t, const char *store);
 /* Steps of repo.sweep: each deletes one family of rows of a deleted repository, within the budget of the
  * write. True: more may be left. */
 bool cooldown_forget(struct txn *t, int64_t repo_id);
-bool cooldown_exemptions_forget(struct txn *t, int64_t repo_id);
+bool exceptions_forget(struct txn *t, int64_t repo_id);
 bool upstream_forget(struct txn *t, int64_t repo_id);
 bool retired_forget(struct txn *t, int64_t repo_id);
 bool index_queue_forget(struct txn *t, int64_t repo_id);

@@ -186,9 +186,9 @@ static json_t *exemption_read(struct txn *t, const json_t *args, bool after)
                                arg_text(args, "package"), "version", arg_text(args, "version"), "reason",
                                arg_text(args, "reason"), "until_ms", (json_int_t)arg_int(args, "until_ms", 0))
                    : NULL;
-    struct sql *q = sql_txn(t, "SELECT r.name, e.package, e.version, e.reason, e.until_ms FROM "
-                               "cooldown_exemption e LEFT JOIN repository r ON r.id = e.repo_id "
-                               "WHERE e.id = ?");
+    struct sql *q = sql_txn(t, "SELECT r.name, e.subject, e.version, e.reason, e.until_ms FROM "
+                               "exception e LEFT JOIN repository r ON r.id = e.repo_id "
+                               "WHERE e.kind = 'package' AND e.id = ?");
     sql_bind(q, "i", arg_int(args, "id", 0));
     if (sql_row(q))
         row = json_pack("{s:s*, s:s, s:s, s:s, s:I}", "repo", sql_str(q, 0, NULL), "package",

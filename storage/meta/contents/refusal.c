@@ -249,7 +249,7 @@ struct pull_verdict pull_verdict_of(struct meta_reader *r, struct findings_cache
         verdict.until_ms = earlier(verdict.until_ms, refused.waiver_end_ms);
         if (refused.text)
             verdict.refusal = arena_printf(
-                a, REASON_VULNERABLE "the image has %.175s. Update it, or ask an administrator for a waiver",
+                a, REASON_VULNERABLE "the image has %.175s. Update it, or ask an administrator to allow it",
                 refused.text);
         else if (rule->refuses_unscanned)
             scans_check(r, cache, rule, &h, &verdict);

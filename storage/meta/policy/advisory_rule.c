@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists the versions that a proxy refuses because of advisories, and keeps the waivers.
+/* Lists the versions that a proxy refuses because of advisories.
  *
  * A *refusal* is the range of one finding that the proxy's rule matches. Its *spared* versions are served
  * anyway: those without a later fix (`only_fixed`), and those that were downloaded before (`only_unused`). A
- * *waiver* allows one advisory, in one repository or in all (repo_id 0), until a time or forever. */
+ * finding is *waived* while there is an exception for its advisory (exception.h). */
 #include "pantera/meta/policy/advisory_rule.h"
 
 #include <stdlib.h>
@@ -17,7 +17,7 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
-enum { WAIVERS_MAX = 5000, PAGE_PACKAGES = 200 };
+enum { PAGE_PACKAGES = 200 };
 
 struct advisory_rule advisory_rule_read(int64_t repo_id, const char *type,
                                         const struct repo_settings *settings)
@@ -172,14 +172,14 @@ void finding_summarize(struct arena *a, const struct finding *f, const char *ver
         json_object_del(item, "fixed");
 }
 
-/* --- waivers --- */
-
 int64_t finding_waived_until(struct meta_reader *r, const struct finding *f, int64_t repo_id)
 {
     int64_t latest = 0;
 
     for (unsigned i = 0; i < f->id_count; i++) {
-        struct sql *q = sql_query(r, "SELECT until_ms FROM waiver WHERE advisory = ? AND repo_id IN (0, ?)",
+        struct sql *q = sql_query(r,
+                                  "SELECT until_ms FROM exception WHERE kind = 'advisory' "
+                                  "AND subject = ? COLLATE NOCASE AND repo_id IN (0, ?)",
                                   f->ids[i], repo_id);
         while (sql_row(q)) {
             int64_t until = sql_int(q, 0) ? sql_int(q, 0) : INT64_MAX;
@@ -189,62 +189,4 @@ int64_t finding_waived_until(struct meta_reader *r, const struct finding *f, int
         sql_end(q);
     }
     return latest > clock_wall_ms() ? latest : 0;
-}
-
-unsigned waivers_list(struct meta_reader *r, struct arena *a, struct waiver **ret)
-{
-    unsigned count = 0;
-
-    *ret = NULL;
-    struct sql *q = sql_query(r, "SELECT w.id, w.created_ms, w.until_ms, w.advisory, w.reason, w.created_by, "
-                                 "r.name FROM waiver w LEFT JOIN repository r ON r.id = w.repo_id "
-                                 "WHERE w.repo_id = 0 OR r.id IS NOT NULL ORDER BY w.id DESC");
-    while (sql_row(q)) {
-        *ret = arena_grow(a, *ret, count, sizeof **ret);
-        (*ret)[count++] = (struct waiver){ .id = sql_int(q, 0),
-                                           .created_ms = sql_int(q, 1),
-                                           .until_ms = sql_int(q, 2),
-                                           .advisory = sql_str(q, 3, a),
-                                           .reason = sql_str(q, 4, a),
-                                           .by = sql_str(q, 5, a),
-                                           .repo = sql_str(q, 6, a) };
-    }
-    sql_end(q);
-    return count;
-}
-
-enum err op_waiver_add(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
-{
-    const char *advisory = arg_text(args, "advisory"), *reason = arg_text(args, "reason");
-    const char *repo = arg_text(args, "repo");
-
-    if (!advisory || !reason)
-        return fail_input(why, "advisory", "'advisory' and 'reason' are required");
-    struct sql *q =
-        sql_query(t, "SELECT (SELECT id FROM repository WHERE name = ?), count(*) FROM waiver", repo);
-    check(sql_row(q));
-    int64_t repo_id = sql_int(q, 0), count = sql_int(q, 1);
-    sql_end(q);
-    if (repo && !repo_id)
-        return fail(why, ERR_NOT_FOUND, "Repository '%.200s' not found", repo);
-    if (count >= WAIVERS_MAX)
-        return fail(why, ERR_BAD_REQUEST, "the limit of %d waivers has been reached; remove some first",
-                    WAIVERS_MAX);
-    int64_t id = counter_next(t, "waiver");
-    check(sql_run(t, "DELETE FROM waiver WHERE advisory = ? AND repo_id = ?", advisory, repo_id) == OK);
-    check(sql_run(t,
-                  "INSERT INTO waiver (id, advisory, repo_id, reason, until_ms, created_ms, created_by) "
-                  "VALUES (?, ?, ?, ?, ?, ?, ?)",
-                  id, advisory, repo_id, reason, arg_int(args, "until_ms", 0), txn_now(t),
-                  arg_text(args, "by")) == OK);
-    *ret_result = json_pack("{s:I}", "id", (json_int_t)id);
-    return OK;
-}
-
-enum err op_waiver_remove(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
-{
-    int64_t id = arg_int(args, "id", 0);
-
-    check(sql_run(t, "DELETE FROM waiver WHERE id = ?", id) == OK);
-    return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "waiver %lld not found", (long long)id);
 }

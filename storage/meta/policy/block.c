@@ -421,15 +421,15 @@ static enum err campaigns_replace(struct txn *t, const struct block *b, const js
  * have not confirmed that, so the block counts as new once it does apply. `before`: the unchanged block. */
 static void block_date_renew(struct txn *t, const struct block *before)
 {
-    check(
-        !sql_do(t,
-                "UPDATE block SET created_ms = ?1 WHERE id = ?2 AND until_ms > ?1 AND EXISTS ("
-                "SELECT 1 FROM repository r CROSS JOIN cooldown_decision d ON d.repo_id = r.id "
-                "WHERE d.key >= block.key AND d.key < block.key || '0' AND d.decided_ms >= block.created_ms "
-                "AND substr(d.key, length(block.key) + 1, 1) IN ('', '/') " /* the package, or a part */
-                "AND NOT instr(block.exempt, ',' || r.id || ',') "
-                "AND (instr(?3, ',' || r.id || ',') OR d.decided_ms >= ?4))",
-                "iisi", txn_now(t), before->id, before->exempt, before->until_ms));
+    check(!sql_do(
+        t,
+        "UPDATE block SET created_ms = ?1 WHERE id = ?2 AND until_ms > ?1 AND EXISTS ("
+        "SELECT 1 FROM repository r CROSS JOIN exception e ON e.kind = 'version' AND e.repo_id = r.id "
+        "WHERE e.subject >= block.key AND e.subject < block.key || '0' "
+        "AND substr(e.subject, length(block.key) + 1, 1) IN ('', '/') " /* the package, or a part */
+        "AND e.created_ms >= block.created_ms AND NOT instr(block.exempt, ',' || r.id || ',') "
+        "AND (instr(?3, ',' || r.id || ',') OR e.created_ms >= ?4))",
+        "iisi", txn_now(t), before->id, before->exempt, before->until_ms));
 }
 
 enum err op_block_change(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Blocked versions, and those that an administrator allowed.
+/* Versions that are in cooldown, and when those without a release date were first seen.
  * cooldown_rule.c interprets the configuration; the registry decides whether to serve a version
  * (cooldown_decide). */
 #include "pantera/meta/policy/cooldown.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,9 +12,6 @@
 #include "pantera/base/limits.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/notation.h"
-#include "pantera/meta/policy/released.h"
-#include "pantera/meta/policy/third_party.h"
-#include "pantera/meta/repositories/settings.h"
 #include "storage/meta/artifacts/copies.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
@@ -24,6 +20,7 @@
 #define UNKNOWN_AGE "UNKNOWN_AGE"
 #define FROZEN "FROZEN"
 #define VERSION_MOST 255
+#define VERSIONS_MOST 1000
 
 /* --- reading --- */
 
@@ -33,39 +30,16 @@ static bool is_age(const char *reason)
     return strcmp(reason, TOO_YOUNG) == 0 || strcmp(reason, FROZEN) == 0 || strcmp(reason, UNKNOWN_AGE) == 0;
 }
 
-void cooldown_state(struct meta_reader *r, int64_t repo_id, const char *key, const char *version,
-                    int64_t now_ms, struct cooldown_state *ret)
-{
-    struct sql *q = sql_read(r, "SELECT 1 FROM cooldown_decision WHERE repo_id = ? AND key = ? AND "
-                                "version = ? AND decision = 'allow'");
-
-    *ret = (struct cooldown_state){ 0 };
-    sql_bind(q, "iss", repo_id, key, version);
-    ret->allowed = sql_row(q);
-    sql_end(q);
-    q = sql_read(r, "SELECT reason, released_ms, until_ms FROM cooldown_block "
-                    "WHERE repo_id = ? AND key = ? AND version = ?");
-    sql_bind(q, "iss", repo_id, key, version);
-    if (sql_row(q)) {
-        snprintf(ret->reason, sizeof ret->reason, "%s", sql_str(q, 0, NULL));
-        ret->by_age = is_age(ret->reason);
-        ret->released_ms = sql_int(q, 1);
-        ret->until_ms = sql_int(q, 2);
-        ret->blocked = ret->until_ms > now_ms;
-    }
-    sql_end(q);
-}
-
-#define ROWS(package)                                                                                        \
-    "SELECT version, NULL, decided_ms, until_ms, key FROM cooldown_decision WHERE repo_id = ?1" package      \
-    " UNION ALL SELECT version, reason, released_ms, until_ms, key FROM cooldown_block WHERE repo_id = "     \
-    "?1" package
+#define ROWS(of_exceptions, of_blocks)                                                                       \
+    "SELECT version, NULL, created_ms, until_ms, subject FROM exception "                                    \
+    "WHERE kind = 'version' AND repo_id = ?1" of_exceptions " UNION ALL "                                    \
+    "SELECT version, reason, released_ms, until_ms, key FROM cooldown_block WHERE repo_id = ?1" of_blocks
 
 void cooldown_rows(struct meta_reader *r, int64_t repo_id, const char *key,
                    void (*each)(const struct cooldown_row_of *row, void *arg), void *arg)
 {
-    struct sql *q =
-        *key ? sql_query(r, ROWS(" AND key = ?2"), repo_id, key) : sql_query(r, ROWS(""), repo_id);
+    struct sql *q = *key ? sql_query(r, ROWS(" AND subject = ?2", " AND key = ?2"), repo_id, key)
+                         : sql_query(r, ROWS("", ""), repo_id);
     struct arena a;
 
     arena_init(&a);
@@ -87,29 +61,14 @@ void cooldown_rows(struct meta_reader *r, int64_t repo_id, const char *key,
     arena_release(&a);
 }
 
-#define RELEASED(where)                                                                                      \
-    "SELECT r.id, r.name, r.type, d.key, d.version, d.decided_ms, d.decided_by, d.reason, d.until_ms "       \
-    "FROM repository r CROSS JOIN cooldown_decision d ON d.repo_id = r.id WHERE " where                      \
-    " ORDER BY d.decided_ms DESC"
-
-void released_each(struct meta_reader *r, const char *key,
-                   void (*each)(const struct released *release, void *arg), void *arg)
+void cooldown_seen(struct meta_reader *r, int64_t repo_id, const char *key,
+                   void (*each)(const char *version, int64_t seen_ms, void *arg), void *arg)
 {
-    struct sql *q = sql_read(r, key ? RELEASED("d.key = ?") : RELEASED("? IS NULL"));
+    struct sql *q = sql_query(r, "SELECT version, seen_ms FROM cooldown_seen WHERE repo_id = ? AND key = ?",
+                              repo_id, key);
 
-    sql_bind(q, "s", key);
-    while (sql_row(q)) {
-        const struct released release = { .repo_id = sql_int(q, 0),
-                                          .repo = sql_str(q, 1, NULL),
-                                          .type = sql_str(q, 2, NULL),
-                                          .key = sql_str(q, 3, NULL),
-                                          .version = sql_str(q, 4, NULL),
-                                          .created_ms = sql_int(q, 5),
-                                          .by = sql_str(q, 6, NULL),
-                                          .reason = sql_str(q, 7, NULL),
-                                          .until_ms = sql_int(q, 8) };
-        each(&release, arg);
-    }
+    while (sql_row(q))
+        each(sql_str(q, 0, NULL), sql_int(q, 1), arg);
     sql_end(q);
 }
 
@@ -192,20 +151,6 @@ static enum err names_check(const char *package, const char *version, struct why
         strlen(version) > VERSION_MOST)
         return fail_input(why, "artifact", "'artifact' and 'version' are required and must be strings");
     return OK;
-}
-
-static bool repo_by_name(struct txn *t, const char *name, int64_t *ret_id, const char **ret_type)
-{
-    struct sql *q = sql_txn(t, "SELECT id, type FROM repository WHERE name = ?");
-    bool found;
-
-    sql_bind(q, "s", name);
-    if ((found = sql_row(q))) {
-        *ret_id = sql_int(q, 0);
-        *ret_type = sql_str(q, 1, txn_arena(t));
-    }
-    sql_end(q);
-    return found;
 }
 
 struct reviewed_block {
@@ -335,8 +280,6 @@ enum err op_cooldown_review(struct txn *t, const json_t *args, json_t **ret_resu
     return OK;
 }
 
-#define ONE_DECISION " FROM cooldown_decision WHERE repo_id = ? AND key = ? AND version = ?"
-
 enum err op_cooldown_block(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *package = arg_text(args, "package"), *version = arg_text(args, "version"), *key;
@@ -363,10 +306,10 @@ enum err op_cooldown_block(struct txn *t, const json_t *args, json_t **ret_resul
     if (!type)
         return fail(why, ERR_NOT_FOUND, "the repository no longer exists");
     key = package_key(txn_arena(t), type, package);
-    q = sql_txn(t, "SELECT until_ms" ONE_DECISION);
-    sql_bind(q, "iss", repo_id, key, version);
-    allowed = sql_row(q) && (sql_null(q, 0) || sql_int(q, 0) > txn_now(t));
-    sql_end(q);
+    allowed = sql_exists(t,
+                         "SELECT 1 FROM exception WHERE kind = 'version' AND repo_id = ? AND subject = ? "
+                         "AND version = ? AND (until_ms = 0 OR until_ms > ?)",
+                         repo_id, key, version, txn_now(t));
     if (!allowed)
         check(!sql_do(t,
                       "INSERT INTO cooldown_block (repo_id, key, version, package, reason, "
@@ -382,192 +325,45 @@ enum err op_cooldown_block(struct txn *t, const json_t *args, json_t **ret_resul
     return OK;
 }
 
-struct release_terms {
-    const char *by, *reason;
-    int64_t until_ms; /* 0: no end */
-};
-
-static void allow(struct txn *t, int64_t repo_id, const char *key, const char *version,
-                  struct release_terms terms)
+enum err op_cooldown_seen(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    check(!sql_do(t,
-                  "INSERT INTO cooldown_decision (repo_id, key, version, decision, decided_ms, "
-                  "decided_by) VALUES (?, ?, ?, 'allow', ?, ?) ON CONFLICT (repo_id, key, version) "
-                  "DO UPDATE SET decided_ms = excluded.decided_ms, decided_by = excluded.decided_by",
-                  "issis", repo_id, key, version, txn_now(t), terms.by));
-    check(!sql_do(t,
-                  "UPDATE cooldown_decision SET reason = ?, until_ms = nullif(?, 0) "
-                  "WHERE repo_id = ? AND key = ? AND version = ?",
-                  "siiss", terms.reason, terms.until_ms, repo_id, key, version));
-    check(!sql_do(t, "DELETE FROM cooldown_block WHERE repo_id = ? AND key = ? AND version = ?", "iss",
-                  repo_id, key, version));
-}
-
-/* Rows have a version as the index spells it. Allows the known spellings of `w`, and returns their number. */
-static size_t spellings_allow(struct txn *t, int64_t repo_id, const char *type, struct written w,
-                              struct release_terms terms)
-{
-    struct arena *a = txn_arena(t);
-    const char *key = package_key(a, type, w.name), **found = NULL;
-    size_t count = 0;
-    struct sql *q = sql_txn(t, "SELECT version FROM cooldown_block WHERE repo_id = ?1 AND key = ?2 UNION "
-                               "SELECT version FROM cooldown_decision WHERE repo_id = ?1 AND key = ?2 UNION "
-                               "SELECT version FROM cooldown_seen WHERE repo_id = ?1 AND key = ?2 UNION "
-                               "SELECT version FROM artifact INDEXED BY artifact_by_name "
-                               "WHERE repo_id = ?1 AND name IN (?2, ?3) AND doc IS NOT NULL");
-
-    sql_bind(q, "iss", repo_id, key, w.name);
-    while (sql_row(q))
-        if (*sql_str(q, 0, NULL) && version_is(type_rules(type), sql_str(q, 0, NULL), w.versions)) {
-            found = arena_grow(a, found, count, sizeof *found);
-            found[count++] = sql_str(q, 0, a);
-        }
-    sql_end(q);
-    for (size_t i = 0; i < count; i++)
-        allow(t, repo_id, key, found[i], terms);
-    return count;
-}
-
-/* Reads one version of one package, in the forms that a block accepts. Upstream can have versions outside
- * its format's grammar, so only text that means several versions is refused. */
-static enum err decided_read(struct arena *a, const char *type, const json_t *args, struct written *ret,
-                             struct why *why)
-{
-    const char *package = arg_text(args, "package"), *version = arg_text(args, "version"), *plain;
-    struct written w = package_split(a, type, package ? package : "");
-
-    if (version && w.versions)
-        return fail_input(why, package, "'%.80s' already includes a version; specify the version only once",
-                          package);
-    w.versions = version ? version : w.versions;
-    enum err e = names_check(w.name, w.versions, why);
-    if (e)
-        return e;
-    const struct meta_format *rules = package_rules(a, type, w.name);
-    if (type_rules(type) && rules != type_rules(type))
-        return fail_input(why, package, "'%.80s' matches several packages; specify a single one, such as %s",
-                          package, type_rules(type)->notation->name_example);
-    const char *single = version_single(a, rules, w.versions);
-    if (!single && !range_read(a, rules, w.versions, &plain, NULL))
-        return fail_input(why, w.versions,
-                          "'%.80s' matches several versions; unblock a single version, or add an exemption",
-                          w.versions);
-    *ret = (struct written){ w.name, single ? single : w.versions };
-    return OK;
-}
-
-enum err unblock_make_plain(struct arena *a, const char *type, json_t *args, struct why *why)
-{
-    const char *version = arg_text(args, "version");
-    struct written w = { "", "" };
-    enum err e = decided_read(a, type, args, &w, why);
-
-    if (e)
-        return e;
-    if (version && version_read(a, package_rules(a, type, w.name), version))
-        w.versions = version; /* it may be the spelling of the index */
-    json_object_update_new(args, json_pack("{s:s, s:s}", "package", w.name, "version", w.versions));
-    return OK;
-}
-
-enum err op_cooldown_unblock(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
-{
-    const char *repo = arg_text(args, "repo"), *version = arg_text(args, "version"), *type;
-    struct arena *a = txn_arena(t);
-    struct written w = { "", "" };
-    int64_t id;
-    enum err e = OK;
+    const json_t *versions = json_object_get(args, "versions"), *version;
+    const char *package = arg_text(args, "package"), *type = NULL, *key;
+    int64_t repo_id = arg_int(args, "repo_id", 0);
+    struct sql *q;
+    size_t i;
 
     (void)ret_result;
-    if (!repo || !repo_by_name(t, repo, &id, &type))
-        return fail(why, ERR_NOT_FOUND, "Repository '%.200s' not found", repo ? repo : "");
-    if ((e = decided_read(a, type, args, &w, why)))
-        return e;
-    struct release_terms terms = { arg_text(args, "by"), arg_text(args, "reason"),
-                                   arg_int(args, "until_ms", 0) };
-    if (spellings_allow(t, id, type, w, terms))
-        return OK;
-    /* The version is not known yet, so upstream may spell it in either way. */
-    allow(t, id, package_key(a, type, w.name), w.versions, terms);
-    if (version && version_read(a, package_rules(a, type, w.name), version))
-        allow(t, id, package_key(a, type, w.name), version, terms);
-    return OK;
-}
-
-/* Deletes the decisions about all spellings of the version. Returns their number. */
-static size_t decisions_delete(struct txn *t, int64_t repo_id, const char *type, const char *key,
-                               const char *version)
-{
-    struct arena *a = txn_arena(t);
-    const char **found = NULL;
-    size_t count = 0;
-    struct sql *q = sql_txn(t, "SELECT version FROM cooldown_decision WHERE repo_id = ? AND key = ?");
-
-    sql_bind(q, "is", repo_id, key);
-    while (sql_row(q))
-        if (version_is(type_rules(type), sql_str(q, 0, NULL), version)) {
-            found = arena_grow(a, found, count, sizeof *found);
-            found[count++] = sql_str(q, 0, a);
-        }
+    if (!package || !*package || strlen(package) > LIMIT_PATH || json_array_size(versions) > VERSIONS_MOST)
+        return fail(why, ERR_BAD_REQUEST, "cooldown.seen: bad arguments");
+    q = sql_txn(t, "SELECT type FROM repository WHERE id = ?");
+    sql_bind(q, "i", repo_id);
+    if (sql_row(q))
+        type = sql_str(q, 0, txn_arena(t));
     sql_end(q);
-    for (size_t i = 0; i < count; i++)
-        check(!sql_do(t, "DELETE" ONE_DECISION, "iss", repo_id, key, found[i]));
-    return count;
-}
-
-enum err op_cooldown_unrelease(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
-{
-    const char *repo = arg_text(args, "repo"), *type;
-    struct arena *a = txn_arena(t);
-    struct written w = { "", "" };
-    int64_t id;
-
-    if (!repo || !repo_by_name(t, repo, &id, &type))
-        return fail(why, ERR_NOT_FOUND, "Repository '%.200s' not found", repo ? repo : "");
-    enum err e = decided_read(a, type, args, &w, why);
-    if (e != OK)
-        return e;
-    const char *key = package_key(a, type, w.name), *synonym = package_synonym(a, type, key);
-    size_t count = decisions_delete(t, id, type, key, w.versions);
-    if (synonym && config_is_third_party(type, repo_settings_get(t, id)))
-        count += decisions_delete(t, id, type, synonym, w.versions);
-    return count ? OK
-                 : fail(why, ERR_NOT_FOUND, "no exception was found for %.100s %.60s", w.name, w.versions);
-}
-
-enum err op_cooldown_unblock_all(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
-{
-    const char *repo = arg_text(args, "repo"), *type;
-    int64_t id, before = arg_int(args, "before_ms", txn_now(t)), n = 0;
-    bool is_spent = false;
-    struct sql *q;
-
-    if (!repo || !repo_by_name(t, repo, &id, &type))
-        return fail(why, ERR_NOT_FOUND, "Repository '%.200s' not found", repo ? repo : "");
-    /* Leaves out blocks that are newer than the first step: the caller has not seen them. */
-    q = sql_txn(t, "SELECT key, version FROM cooldown_block WHERE repo_id = ? AND blocked_ms <= ?");
-    sql_bind(q, "ii", id, before);
-    for (; !is_spent && sql_row(q); n++) {
-        allow(t, id, sql_str(q, 0, txn_arena(t)), sql_str(q, 1, txn_arena(t)),
-              (struct release_terms){ .by = arg_text(args, "by") });
-        is_spent = txn_spent(t);
+    if (!type)
+        return fail(why, ERR_NOT_FOUND, "the repository no longer exists");
+    key = package_key(txn_arena(t), type, package);
+    json_array_foreach ((json_t *)versions, i, version) {
+        const char *text = json_string_value(version);
+        if (text && *text && strlen(text) <= VERSION_MOST)
+            check(!sql_do(t,
+                          "INSERT INTO cooldown_seen (repo_id, key, version, seen_ms) VALUES (?, ?, ?, ?) "
+                          "ON CONFLICT DO NOTHING",
+                          "issi", repo_id, key, text, txn_now(t)));
     }
-    sql_end(q);
-    *ret_result = json_pack("{s:I, s:b, s:I}", "unblocked", (json_int_t)n, "more", is_spent, "before_ms",
-                            (json_int_t)before);
     return OK;
 }
 
 bool cooldown_forget(struct txn *t, int64_t repo_id)
 {
-    check(!sql_do(t, "DELETE FROM waiver WHERE repo_id = ?", "i", repo_id));
     return sql_repeat(t,
                       "DELETE FROM cooldown_block WHERE (repo_id, key, version) = "
                       "(SELECT repo_id, key, version FROM cooldown_block WHERE repo_id = ?)",
                       "i", repo_id) ||
            sql_repeat(t,
-                      "DELETE FROM cooldown_decision WHERE (repo_id, key, version) = "
-                      "(SELECT repo_id, key, version FROM cooldown_decision WHERE repo_id = ?)",
+                      "DELETE FROM cooldown_seen WHERE (repo_id, key, version) = "
+                      "(SELECT repo_id, key, version FROM cooldown_seen WHERE repo_id = ?)",
                       "i", repo_id) ||
-           cooldown_exemptions_forget(t, repo_id);
+           exceptions_forget(t, repo_id);
 }

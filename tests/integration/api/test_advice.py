@@ -55,8 +55,8 @@ def test_a_token_takes_the_actions_of_roles(admin):
 
 
 def test_an_exemption_outside_of_proxies(admin):
-    exemption = {"repo": "own", "package": "a", "reason": "x"}
-    assert "not a proxy" in warned(admin, "POST", "/cooldown/exemptions", exemption)
+    exemption = {"kind": "package", "repo": "own", "subject": "a", "reason": "x"}
+    assert "not a proxy" in warned(admin, "POST", "/exceptions", exemption)
 
 
 def test_a_time_with_a_blank_is_accepted(admin):

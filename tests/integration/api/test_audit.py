@@ -211,7 +211,7 @@ def test_the_command_line_lists_and_verifies(make_node):
     assert [line.split()[4] for line in lines[1:]] == ["user.delete", "user.revoke", "user.enable"]
     found = json.loads(cli(node, "audit", "--action", "artifact.put", "--json").stdout)
     assert [r["resource"] for r in found["items"]] == ["r/a.txt", "r/a.txt"]
-    assert cli(node, "audit", "--from", "yesterday").returncode == 2
+    assert cli(node, "audit", "--since", "yesterday").returncode == 2
     good = cli(node, "audit", "verify")
     assert good.returncode == 0 and good.stdout.startswith("ok: "), good
     assert node.stop() == 0

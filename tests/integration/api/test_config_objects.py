@@ -93,10 +93,10 @@ def test_a_dry_run_can_assume_what_will_exist(server):
 
 
 def test_an_exemption_is_checked_in_the_format_of_its_assumed_proxy(server):
-    body = {"package": "npm:left-pad", "repo": "later", "reason": "a test"}
+    body = {"kind": "package", "subject": "npm:left-pad", "repo": "later", "reason": "a test"}
     assumed = {"Pantera-Assume": "repository:later:npm-proxy"}
-    answers = [dry_run(server.admin, "POST", f"{API}/cooldown/exemptions", body | change, assumed)
-               for change in ({}, {"package": "left-pad"})]
+    answers = [dry_run(server.admin, "POST", f"{API}/exceptions", body | change, assumed)
+               for change in ({}, {"subject": "left-pad"})]
     assert answers == [400, "create"]
 
 

@@ -95,9 +95,6 @@ PROBES = [
 
     Probe("blocks_get", "size=100"),
     Probe("cooldown_blocked_get", "size=100"),
-    Probe("cooldown_exemptions_get", "size=100"),
-    Probe("releases_get", "size=100"),
-    Probe("waivers_get", "size=100"),
     Probe("exceptions_get", "size=100"),
     Probe("advisories_get", outcome=STOPS),
     Probe("advisories_get", "package=npm:lib"),
@@ -266,5 +263,5 @@ def test_an_actor_is_found_in_another_case_or_called_unknown(cli):
 
 
 def test_an_empty_period_is_pointed_out(cli):
-    cli("audit", "--from", "2027-01-02", "--to", "2027-01-01")
+    cli("audit", "--since", "2027-01-02", "--until", "2027-01-01")
     assert "does not end after its start" in cli.err

@@ -259,7 +259,6 @@ def routes():
 
 
 BODIES = {"/repositories/{}/move": {"new_name": "free"}, "/repositories/{}": None,
-          "/repositories/{}/cooldown/unrelease": {"artifact": "x", "version": "1"},
           "/repositories/{}/cooldown/unblock": {"artifact": "x", "version": "1"},
           "/repositories/{}/storages/x": {"type": "fs", "path": "/tmp/x"}}
 

@@ -87,7 +87,7 @@ def test_a_type_has_no_case_and_a_dotted_key_is_not_dropped(admin):
 
 @pytest.mark.parametrize(("method", "path", "body"), [
     ("POST", "/blocks", {"format": "npm", "package": "pad", "reason": "bad", "expires": "@"}),
-    ("POST", "/cooldown/exemptions", {"package": "pad", "reason": "fine", "expires": "@"}),
+    ("POST", "/exceptions", {"kind": "package", "subject": "pad", "reason": "fine", "expires": "@"}),
     ("PUT", "/cooldown/config", {"minimum_allowed_age": "@"}),
     ("PUT", "/settings/http_server", {"idle_timeout": "@"}),
     ("PUT", "/repositories/old", {"repo": FILES | {"retention": [{"unused_for": "@"}]}}),
@@ -122,12 +122,12 @@ def test_the_api_skips_a_byte_order_mark(admin):
 
 
 def test_the_command_takes_pasted_addresses_tokens_and_lifetimes(cli):
-    made = cli.json("token", "create", "--days", "2 weeks")
+    made = cli.json("token", "create", "--expires", "2 weeks")
     assert days_until(made["expires_at"]) == 14
     for address in (cli.url + "/console/#/users", cli.url + "/api/v1/ ", cli.url.removeprefix("http://")):
         pasted = {"PANTERA_URL": address, "PANTERA_TOKEN": made["token"] + "\r\n"}
         assert "admin" in cli("user", "list", env=pasted)
-    cli("token", "create", "--days", "6M", code=USAGE)
+    cli("token", "create", "--expires", "6M", code=USAGE)
     assert "months or minutes" in cli.err
     cli("repo", "create", "Images", "docker", code=FAILED)
 

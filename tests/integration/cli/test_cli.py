@@ -122,7 +122,7 @@ def test_without_a_session(new):
     cli = new()
     assert cli.json("whoami", env={"PANTERA_USER_NAME": USER, "PANTERA_USER_PASS": PASSWORD})["name"] == USER
     assert cli.json("whoami", "--user", USER, "--pass", PASSWORD)["name"] == USER
-    token = cli.json("token", "create", "ci", "--days", "1", "--user", USER, "--pass", PASSWORD)["token"]
+    token = cli.json("token", "create", "ci", "--expires", "1", "--user", USER, "--pass", PASSWORD)["token"]
     assert cli.json("whoami", env={"PANTERA_TOKEN": token})["name"] == USER
     assert not os.path.exists(cli.store)
 
@@ -232,9 +232,9 @@ def test_broken_store(new):
 def test_repositories(cli):
     cli("repo", "create", "cli-a", "file", "--description", "ours")
     cli("repo", "create", "cli-b", "file", "--storage", "default")
-    table_ = rows(cli("repo", "list", "--q", "cli-"))
+    table_ = rows(cli("repo", "list", "--search", "cli-"))
     assert [row[:2] for row in table_] == [["NAME", "TYPE"], ["cli-a", "file"], ["cli-b", "file"]]
-    page = cli.json("repo", "list", "--q=cli-", "--page", "1", "--size", "1")
+    page = cli.json("repo", "list", "--search=cli-", "--page", "1", "--size", "1")
     assert [r["name"] for r in page] == ["cli-b"]
     assert cli.json("repo", "get", "cli-a")["repo"]["description"] == "ours"
     path = os.path.join(cli.home, "repo.json")
@@ -286,7 +286,7 @@ def test_roles(cli):
     cli("role", "put", "cli-role", "maven=read,write", "api_user_permissions=read")
     role = cli.json("role", "get", "cli-role")
     assert role["permissions"] == {"maven": ["read", "write"], "api_user_permissions": ["read"]}
-    assert cli.json("role", "list", "--q", "cli-role")[0]["name"] == "cli-role"
+    assert cli.json("role", "list", "--search", "cli-role")[0]["name"] == "cli-role"
     assert "cli-role" in cli("role", "list") and "yes" in cli("role", "get", "cli-role")
     path = os.path.join(cli.home, "role.json")
     with open(path, "w", encoding="utf-8") as f:
@@ -304,7 +304,7 @@ def test_roles(cli):
 
 
 def test_tokens(cli):
-    token = cli("token", "create", "build", "--days", "2").strip()
+    token = cli("token", "create", "build", "--expires", "2").strip()
     number = re.search(r"token ([0-9a-f-]+), expires on", cli.err).group(1)
     assert cli.json("whoami", env={"PANTERA_TOKEN": token})["name"] == USER
     assert [number, "build"] in [r[:2] for r in rows(cli("token", "list"))]
@@ -312,8 +312,8 @@ def test_tokens(cli):
     cli("token", "revoke", number)
     cli("token", "revoke", number, code=NOT_FOUND)
     cli("whoami", code=SIGN_IN, env={"PANTERA_TOKEN": token})
-    cli("token", "create", "--days", "9999", code=FAILED)
-    cli("token", "create", "--days", "soon", code=USAGE)
+    cli("token", "create", "--expires", "9999", code=FAILED)
+    cli("token", "create", "--expires", "soon", code=USAGE)
 
 
 def test_search(server, cli):
@@ -513,12 +513,12 @@ def test_cooldown(make_node, tmp_path):
     cli("cooldown", "set", "enabled=true", "minimum_allowed_age=3d")
     assert cli.json("cooldown", "show")["minimum_allowed_age"] == "3d"
     file = "/mirror/lib/-/lib-1.0.0.tgz"
-    cli("cooldown", "exempt", "l*", "mirror", "--reason", "ours")
+    made = cli.json("allow", "l*", "--repo", "mirror", "--reason", "ours")
     admin.get(file)
-    cli("cooldown", "unexempt", str(cli.json("cooldown", "exemptions")[0]["id"]))
+    cli("exception", "remove", made["id"])
     admin.get(file, 403)
     [row] = wait_until("the block", lambda: rows(cli("cooldown", "blocked"))[1:])
-    cli("cooldown", "release", *row[:3])
+    cli("allow", *row[1:3], "--repo", row[0], "--reason", "urgent")
     admin.get(file)
 
 
@@ -539,7 +539,7 @@ def test_a_disabled_role_survives_get_and_put(cli):
     saved = cli("role", "get", "resting", "--json")
     cli("role", "delete", "resting")
     cli("role", "put", "resting", "-f", "-", stdin=saved)
-    assert [row[-1] for row in rows(cli("role", "list", "--q", "resting"))] == ["ENABLED", "no"]
+    assert [row[-1] for row in rows(cli("role", "list", "--search", "resting"))] == ["ENABLED", "no"]
 
 
 def test_yank_block_and_delete_versions(cli):
@@ -641,10 +641,10 @@ def test_times_and_pages_of_the_audit_log(cli):
     [row] = found()
     minute = row["time"][:16]
     for earlier in ("24h", minute[:10], minute.replace("T", " "), minute + ":59+01:00", "1000", ""):
-        assert found("--from", earlier) == [row], earlier
-    assert found("--from", minute + "-01:00") == found("--to", "1h") == []
+        assert found("--since", earlier) == [row], earlier
+    assert found("--since", minute + "-01:00") == found("--until", "1h") == []
     for wrong in ("soon", "6M", "2026-02-30"):
-        cli("audit", "--from", wrong, code=USAGE)
+        cli("audit", "--since", wrong, code=USAGE)
     cli("audit", "--page", "1", "--size", "1")
     assert "Showing " in cli.err
 
@@ -673,7 +673,7 @@ def test_usage(new):
     cli = new()
     for words in ([], ["nonsense"], ["repo"], ["repo", "nonsense"], ["repo", "get"],
                   ["repo", "get", "a", "b"], ["whoami", "--nonsense"], ["whoami", "--url"],
-                  ["whoami", "--q", "x"], ["whoami", "--json=x"], ["completion", "csh"], ["x"] * 100,
+                  ["whoami", "--search", "x"], ["whoami", "--json=x"], ["completion", "csh"], ["x"] * 100,
                   ["whoami"] + ["--json"] * 40):
         cli(*words, code=USAGE)
     for words in (["help"], ["--help"], ["help", "repo"], ["repo", "--help"], ["-h"]):

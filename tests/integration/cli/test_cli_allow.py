@@ -1,12 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """`pantera allow` and `pantera exception`, and the older commands that they replace."""
-import subprocess
 
 import pytest
 
 from command_line import FAILED, NOT_FOUND, USAGE, Cli
 from moving_names import NpmLatest
-from pantera import binary
 
 FILE = "lib/-/lib-1.0.0.tgz"
 
@@ -71,15 +69,3 @@ def test_an_advisory_does_not_override_the_cooldown(cli, lib, subject):
     assert cli.json("allow", *subject, "--repo", lib.proxy, "--reason", "not reachable")["kind"] == "advisory"
     assert only_exception(cli, lib)["overrides"] == {"cooldown": False, "blocks": [], "advisory": subject[0]}
     lib.get(FILE, 403)
-
-
-def test_older_commands_work_but_are_not_offered(cli, lib):
-    cli("cooldown", "release", lib.proxy, "lib@1.0.0")
-    lib.get(FILE)
-    cli("cooldown", "unrelease", lib.proxy, "lib", "1.0.0")
-    cli("exemption", "create", "lib", lib.proxy, "--reason", "ours")
-    assert cli.json("exemption", "show", only_exception(cli, lib)["id"][1:])["package"] == "lib"
-    assert "`pantera allow`" in cli("advisory", "waive", "--help")
-    offered = cli("help", "--json") + cli("help", "cooldown") + cli("help") + cli("completion", "zsh")
-    offered += subprocess.check_output([binary(), "--manual", "pantera.1"], text=True)
-    assert not [word for word in ("waive", "exemption", "unrelease", "cooldown release") if word in offered]

@@ -131,7 +131,7 @@ def test_a_token_can_last_a_year_once_the_limit_is_raised(cli):
     cli("token", "create", "ci", "--expires", "1y", code=FAILED)
     cli(*re.search(r"`pantera (.*)DAYS`", cli.err)[1].replace("=", "=365").split())
     today = datetime.datetime.now(datetime.UTC)
-    for option, value, days in (("--expires", "1y", 365), ("--days", "30", 30),
+    for option, value, days in (("--expires", "1y", 365), ("--expires", "30", 30),
                                 ("--expires", f"{today + datetime.timedelta(days=10, hours=1):%FT%R}", 10)):
         expires = datetime.datetime.fromisoformat(cli.json("token", "create", option, value)["expires_at"])
         assert round((expires - today) / datetime.timedelta(days=1)) == days
@@ -140,17 +140,13 @@ def test_a_token_can_last_a_year_once_the_limit_is_raised(cli):
     assert not cli.json("token", "create", "--expires", "never").get("expires_at")
 
 
-def test_former_names_mean_the_same(cli):
+def test_options_filter_lists(cli):
     for name in ("first", "second"):
         cli("repo", "create", name, "file")
         cli("file", "upload", name, "-", "report.txt")
-    for present, former in (("audit --repo first --since 1h --until 2999-01-01 --resource-type repository",
-                             "audit --repository first --from 1h --to 2999-01-01 --resource_type repository"),
-                            ("repo list --search fir", "--q fir repo list"),
-                            ("user list --sort name --sort-dir desc",
-                             "user list --sort name --sort_dir desc")):
-        assert cli(*present.split()) == cli(*former.split())
-        assert cli(*present.split()).count("\n") == 2, present
+    for line in ("audit --repo first --since 1h --until 2999-01-01 --resource-type repository",
+                 "--search fir repo list", "user list --sort name --sort-dir desc"):
+        assert cli(*line.split()).count("\n") == 2, line
     assert [hit["repo_name"] for hit in cli.json("search", "report", "--repo", "first")["items"]] == ["first"]
 
 
@@ -179,5 +175,5 @@ def test_a_rename_first_says_who_would_lose_access(cli, tmp_path):
     assert code == FAILED and "roles that are not shown: 1" in shown
     assert not re.search(r"\b(team|ann|deploy)\b", shown)
     assert cli.at_terminal("repo", "rename", "libs", "new", typed="yes\n")[0] == OK
-    cli("repo", "move", "new", "newer")
+    cli("repo", "rename", "new", "newer")
     assert cli.err == "Renamed the repository 'new' to 'newer'.\n"

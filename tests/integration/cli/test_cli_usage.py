@@ -11,7 +11,7 @@ import threading
 
 import pytest
 
-from command_line import FAILED, FORMER_OPTIONS, TABLE, USAGE, Cli
+from command_line import FAILED, TABLE, USAGE, Cli
 from pantera import ROOT, binary
 
 ADVISORY = {"id": "MAL-1", "affected": [{"package": {"ecosystem": "npm", "name": "a"}, "versions": ["1.0"]}]}
@@ -23,7 +23,7 @@ OPTIONS_MAY_BE_EMPTY = {"search", "type", "sort", "sort-dir", "state", "actor", 
 # The examples of `show` look for their objects in these lists.
 LISTS = ("/auth/sessions", "/rate-limits", "/backups", "/exceptions")
 LISTED = [{"id": 3, "account": "ci", "name": "20260131T020000Z"},
-          {"id": "p3", "remove": {"method": "DELETE", "path": "/cooldown/exemptions/3"}},
+          {"id": "p3"},
           {"id": "7c9e6679-7425-40de-944b-e07fc1f90ae7"}]
 SOME_OR_ALL_ROWS = pytest.mark.parametrize("step", [8, pytest.param(1, marks=pytest.mark.long)])
 
@@ -129,15 +129,6 @@ def test_hidden_aliases_work_but_are_not_offered(cli):
     for noun, verb, command in hidden:
         assert [row["name"] for row in cli.json("help", noun, verb)["commands"]] == [command]
         assert f"{noun} {verb}" not in offered + cli("help", noun)
-
-
-def test_an_option_keeps_its_former_name(cli):
-    for row, _ in commands(cli):
-        for present, former in FORMER_OPTIONS:
-            if any(option["name"] == present for option in row["options"]):
-                cli(*row["name"].split(), f"--{former}=1", f"--{present}=2", "--user", "", code=USAGE)
-                is_list = next(option["repeatable"] for option in row["options"] if option["name"] == present)
-                assert "--user is empty" in cli.err and (is_list or f"--{present} was given twice" in cli.err)
 
 
 def examples(cli, stub, tmp_path):
@@ -274,9 +265,10 @@ def test_mistyped_empty_and_repeated_options(cli, stub, step):
             if not option["repeatable"]:
                 cli(*words, flag, "1", flag, "2", "--user", "", code=2)
                 assert f"{flag} was given twice" in cli.err
-    refuses(cli, ["package", "move", "a", "b", "1", "c", "--to-version", "--dry-run"], "requires a value")
+    refuses(cli, ["package", "promote", "a", "b", "1", "c", "--to-version", "--dry-run"], "requires a value")
     assert not stub.requests
-    for words in (["cooldown", "set", "enabled=true", "enabled=false"], ["repo", "list", "--q=a", "--q=b"]):
+    for words in (["cooldown", "set", "enabled=true", "enabled=false"],
+                  ["repo", "list", "--search=a", "--search=b"]):
         cli(*words)
         assert "only the last value is used" in cli.err
 

@@ -20,8 +20,6 @@ OBJECTS = {
     "rate": ("admin 6000", "account"),
     "block": ("npm:thing --reason test", "id"),
     "exception": ("other --reason test", "id"),
-    "exemption": ("thing --reason test", "id"),
-    "waiver": ("CVE-2026-1234 --reason test --expires 30d", "id"),
 }
 
 

@@ -194,7 +194,7 @@ def test_what_diff_accepts_applies(site, seed, rounds):
 
 def test_an_object_that_is_older_than_its_file(site):
     site.admin.put_user("leaver", roles=["admin"])
-    site.admin.must("POST", "/cooldown/exemptions", {"package": "a", "reason": "r"})
+    site.admin.must("POST", "/exceptions", {"kind": "package", "subject": "a", "reason": "r"})
     assert "user leaver\n" in site.config("unmanaged")
     named = "source: s\nusers: {leaver: {roles: [admin]}}\nexemptions: [{package: a, reason: r}]"
     removed = "source: s\nusers: {}"
@@ -227,7 +227,7 @@ def test_changes_by_hand(site):
     assert "the source 's'" in site.cli.err
     assert site.apply(text) == "2 unchanged\n" and "remains disabled" in site.err
     assert "updated user u" in site.apply(text.replace("{initial", "{enabled: true, initial"))
-    site.cli("repo", "move", "a", "b", env=site.env)
+    site.cli("repo", "rename", "a", "b", env=site.env)
     assert "deleted repository b" in site.apply(text, "--prune") and "warning" not in site.err
 
 

@@ -75,7 +75,7 @@ def push_index(admin, name, **layers):
 
 def wait_due(cli, repo, images, *options):
     def due():
-        return sorted(item["image"] for item in cli.json("scan", "--repository", repo, "--dry-run", *options))
+        return sorted(item["image"] for item in cli.json("scan", "--repo", repo, "--dry-run", *options))
 
     wait_until(f"{images} are due", lambda: due() == images, pause=0.2)
 
@@ -93,21 +93,21 @@ def test_a_failed_scan_leaves_its_image_due_and_the_others_go_on(bench, cli):
         push_layer_image(bench.admin, f"{repo}/{name}", name.encode(), "1")
     push_index(bench.admin, f"{repo}/web", amd64=report("intel"), arm64=report("arm"))
     wait_due(cli, repo, ["crash", "garbage", "web", "web"])
-    cli("scan", "--repository", repo, code=FAILED)
+    cli("scan", "--repo", repo, code=FAILED)
     for said in "[4/4]", "syft: no database", "exited with status 1", "CycloneDX", "2 of 4 scanned":
         assert said in cli.err
     wait_found(bench.admin, "npm:arm", repo)
     wait_due(cli, repo, ["crash", "garbage"])
     for option in "--older-than=0s", "--tool=grype":
         wait_due(cli, repo, ["crash", "garbage", "web", "web"], option)
-    cli("scan", "--repository", "misspelt", code=NOT_FOUND)
+    cli("scan", "--repo", "misspelt", code=NOT_FOUND)
 
 
 @pytest.mark.long
 def test_a_pipeline_scans_right_after_its_push_and_checks_a_list(bench, cli, tmp_path):
     repo = bench.repository("docker")
     push_index(bench.admin, f"{repo}/web", amd64=report("fresh-intel"), arm64=report("fresh-arm"))
-    assert len(cli.json("scan", "--repository", repo)) == 2
+    assert len(cli.json("scan", "--repo", repo)) == 2
     for versions in "0.9.0-1.0.3", "v0.9.0-0.10.0":
         (tmp_path / "list").write_text(f"npm:fresh-arm {versions}\n")
         cli("affected", "--from", "list", code=USAGE)
@@ -133,7 +133,7 @@ def test_the_platforms_of_a_cached_index_are_scanned(bench, cli):
     make_proxy(bench.admin, "cache", f"http://127.0.0.1:{bench.node.port}", remote=account)
     bench.admin.get(f"/v2/cache/{name}/manifests/1")
     wait_due(cli, "cache", [name, name])
-    cli("scan", "--repository", "cache")
+    cli("scan", "--repo", "cache")
     wait_found(bench.admin, "npm:cached-arm", "cache")
     wait_due(cli, "cache", [])
 

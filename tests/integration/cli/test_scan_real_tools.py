@@ -124,7 +124,7 @@ def test_the_command_in_a_rejection_checks_the_image(bench, tmp_path, gate):
     if gate == "pull":
         rule = {"refuse_from": "high", "refuse_unscanned": True}
         admin.must("PATCH", f"/repositories/{repo}", {"repo": {"pulls": rule}})
-        cli("scan", "--repository", repo)
+        cli("scan", "--repo", repo)
         cli("scan", "--dry-run")
         assert f"count as unscanned until you run `pantera scan --tool trivy`: {repo}/web@" in cli.err
     _, command, _ = rejection().split("`")

@@ -116,7 +116,7 @@ def test_setup_keeps_what_is_there(admin, tmp_path):
     with open(npmrc, "w", encoding="ascii") as f:
         f.write("fund = false\nregistry = https://elsewhere.example/\n")
     for _ in range(2):
-        cli("setup", "npm", "libs", "--publish", "--days", "3")
+        cli("setup", "npm", "libs", "--publish", "--expires", "3")
     with open(npmrc, encoding="ascii") as f:
         lines = f.read().splitlines()
     assert lines[:2] == ["fund = false", "registry = https://elsewhere.example/"] and len(lines) == 3

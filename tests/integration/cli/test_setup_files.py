@@ -306,11 +306,11 @@ def test_a_group_says_where_to_publish(admin, w):
 
 def test_days_are_a_duration(admin, w):
     known = tokens(admin)
-    w.run("pantera setup npm npm-own --days 2w")
+    w.run("pantera setup npm npm-own --expires 2w")
     (made,) = (token for token in tokens(admin) if token["id"] not in {old["id"] for old in known})
     life = datetime.datetime.fromisoformat(made["expires_at"]) - datetime.datetime.now(datetime.UTC)
     assert life.days == 13
-    assert "months or minutes" in w.run("pantera setup npm npm-own --days 6M", status=2)
+    assert "months or minutes" in w.run("pantera setup npm npm-own --expires 6M", status=2)
 
 
 def test_odd_names_get_entries_of_their_own(admin, w):

@@ -29,7 +29,7 @@ async function policy() {
   const old = {
     Rules: ['/rules', '/preview'],
     Blocked: ['', '/blocks'],
-    Exceptions: ['/exemptions', '/releases', '/waivers']
+    Exceptions: ['/exceptions']
   };
   for (const [tab, paths] of Object.entries(old)) {
     for (const path of paths) {

@@ -161,7 +161,7 @@ async function role() {
 async function lists() {
   for (const path
            of ['users', 'roles', 'service-accounts', 'trust-rules', 'providers', 'webhooks', 'policy/blocks',
-               'policy/exemptions', 'system/storages', 'quickstart', 'repositories']) {
+               'policy/exceptions', 'system/storages', 'quickstart', 'repositories']) {
     await page.goto(`${home}/console/${path}`);
     await see('from a file');
   }

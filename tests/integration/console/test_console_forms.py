@@ -133,7 +133,7 @@ def policies(admin, upstream):
         "release_contact": "ann", "repo_types": {"npm-proxy": {"frozen_at": None}}})
     send(admin, "PUT", "/settings/http_server", {"request_timeout": "90s", "idle_timeout": "70s"})
     send(admin, "POST", "/blocks", {"format": "npm", "package": "bad", "reason": "malware"})
-    send(admin, "POST", "/cooldown/exemptions", {"package": "ours", "reason": "ours"})
+    send(admin, "POST", "/exceptions", {"kind": "package", "subject": "ours", "reason": "ours"})
     send(admin, "PUT", "/presets/mirror", {"format": "npm", "url": upstream})
     return [edit("/webhooks/chat/edit", "/webhooks/chat", "url", f"{upstream}/b"),
             edit("/policy/rules", "/cooldown/config", "release_contact", "bob"),

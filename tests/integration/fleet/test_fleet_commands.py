@@ -25,7 +25,7 @@ def test_the_commands_show_what_is_running(make_node, tmp_path):
     assert row[:4] == ["eu", "shop", "Deployment", "web"]
     process = cli.start("affected", "docker:redis@7", "--fail-on-hit")
     assert process.communicate()[0].startswith("Affected.") and process.returncode == 6
-    shown = cli("agent", "show", "eu", "--q", "redis")
+    shown = cli("agent", "show", "eu", "--search", "redis")
     assert "redis:7" in shown and "prod/app" not in shown
     assert len(cli.json("agent", "show", "eu")["workloads"]) == 2
     assert "workload" not in cli("config", "export")

@@ -77,11 +77,11 @@ def test_each_repository_remembers_its_own_keys(node, pantera, tmp_path):
     create(admin, "first")
     pantera("import", "src", "first")
     admin.put("/first/a", b"newer")
-    pantera("repo", "move", "first", "aside")
+    pantera("repo", "rename", "first", "aside")
     create(admin, "first")
     pantera("import", "src", "first")
     pantera("repo", "delete", "first")
-    pantera("repo", "move", "aside", "first")
+    pantera("repo", "rename", "aside", "first")
     assert "has been replaced" in pantera("import", "src", "first", code=FAILED)
 
 

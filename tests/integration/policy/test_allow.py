@@ -4,9 +4,12 @@ import re
 
 import pytest
 
+from drivers import FORMATS
 from moving_names import NpmLatest
 from osv_feeds import CRITICAL, import_records, osv_record
 from pantera import PASSWORD, Client, wait_until
+
+NPM = next(kind for kind in FORMATS if kind.name == "npm")
 
 
 def listed(client):
@@ -15,7 +18,7 @@ def listed(client):
 
 def remove(client, exception):
     request = exception["remove"]
-    client.must(request["method"], request["path"], request.get("body"))
+    client.must(request["method"], request["path"])
 
 
 @pytest.fixture(name="young")
@@ -48,12 +51,14 @@ def allow(young, subject, **keys):
     ("lib", {"version": "1.*"}, "package"),
     ("l*", {"version": "1.0.0"}, "package"),
     ("npm:lib", {}, "package"),
+    ("lib", {"version": "1.0.0", "kind": "package"}, "package"),
 ])
 def test_what_is_allowed_is_served_until_its_exception_is_removed(bench, young, subject, keys, kind):
     assert status(young) == 403
-    assert allow(young, subject, expires="2d", **keys).json()["kind"] == kind
+    made = allow(young, subject, expires="2d", **keys).json()
     assert status(young) == 200
     exception = listed(bench.admin)[0]
+    assert (made["kind"], made["id"], made["ids"]) == (kind, exception["id"], [exception["id"]])
     assert exception["overrides"] == {"cooldown": True, "blocks": []} and exception["expires"]
     assert (exception["kind"], exception["created_by"], exception["reason"]) == (kind, "admin", "urgent")
     remove(bench.admin, exception)
@@ -117,7 +122,7 @@ def test_a_version_allowed_while_a_block_did_not_apply_does_not_override_it(benc
     assert status(young) == 200
 
 
-@pytest.mark.parametrize("subject", ["l*", "CVE-2026-1"])
+@pytest.mark.parametrize("subject", ["l*", "CVE-2026-1", "lib@1.0.0"])
 def test_the_warning_about_a_group_has_the_ids_of_the_list(bench, young, subject):
     second = bench.proxy("npm")
     group = bench.repository("npm-group", members=[young.proxy, second])
@@ -162,4 +167,57 @@ def test_exceptions_need_the_right_to_read_their_repository(bench, young):
     for body in ({"subject": "lib@2.0.0", "repo": young.proxy}, {"subject": "npm:lib@2.0.0"},
                  {"subject": "lib"}, {"subject": "CVE-2026-2"}):
         assert stranger.api("POST", "/exceptions", {**body, "reason": "mine"}).status in (400, 403, 404)
+    for exception in listed(bench.admin):
+        assert stranger.api("DELETE", exception["remove"]["path"]).status == 404
     assert len(listed(bench.admin)) == 4
+
+
+def client_with(bench, name, permissions):
+    bench.admin.put_role(name, permissions)
+    bench.admin.put_user(name, roles=[name])
+    return Client(bench.node, name, PASSWORD)
+
+
+def test_changing_a_block_needs_the_right_to_read_all_repositories(bench, young):
+    bench.block(format="npm", package="lib", exempt=[young.proxy])
+    permissions = {young.proxy: ["read"], "api_cooldown_permissions": ["read", "write"]}
+    owner = client_with(bench, "owner", permissions)
+    (exception,) = listed(owner)
+    assert owner.api("DELETE", exception["remove"]["path"]).status == 403
+
+
+def test_a_reader_of_the_configuration_sees_only_the_kind_that_documents_have(bench, young):
+    allow(young, "lib@1.0.0")
+    allow(young, "lib")
+    checker = client_with(bench, "checker", {"api_config_permissions": ["read"]})
+    assert [item["kind"] for item in checker.must("GET", "/exceptions?kind=package")["items"]] == ["package"]
+    for query in ("", "?kind=version", "?kind=version&kind=package"):
+        assert checker.api("GET", f"/exceptions{query}").status in (400, 403)
+
+
+def test_a_dry_run_changes_nothing(bench, young):
+    body = {"subject": "lib@1.0.0", "repo": young.proxy, "reason": "urgent"}
+    assert bench.admin.api("POST", "/exceptions?dry_run=true", body).status == 400
+    body["kind"] = "package"
+    assert bench.admin.must("POST", "/exceptions?dry_run=true", body)["change"] == "create"
+    assert not listed(bench.admin)
+    for subject in ("lib@1.0.0", "lib", "CVE-2026-1"):
+        allow(young, subject)
+    bench.block(format="npm", package="lib", exempt=[young.proxy])
+    for exception in listed(bench.admin):
+        assert bench.admin.must("DELETE", f"/exceptions/{exception['id']}?dry_run=true")["dry_run"]
+    assert len(listed(bench.admin)) == 4
+
+
+def test_undoing_the_deletion_of_a_repository_brings_its_exceptions_back(bench, young):
+    hosted = bench.repository("npm")
+    assert NPM.publish(bench.admin, hosted, "lib", "1.0.0").status < 300
+    bench.block(format="npm", package="lib")
+    assert allow(young, "lib@1.0.0", repo=hosted, override_blocks=True).status == 201
+    before = listed(bench.admin)
+    bench.admin.must("DELETE", f"/repositories/{hosted}")
+    assert not listed(bench.admin)
+    deletion = bench.admin.must("GET", "/deletions")["items"][0]
+    bench.admin.must("POST", f"/deletions/{deletion['id']}/undo", {})
+    wait_until("the file", lambda: bench.admin.repo("GET", f"/{hosted}/lib/-/lib-1.0.0.tgz").status == 200)
+    assert listed(bench.admin) == before

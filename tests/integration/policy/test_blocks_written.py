@@ -67,9 +67,10 @@ def test_the_answer_says_how_a_block_was_understood(client, body, understood):
         ("/blocks", {"package": "npm:pad@1.3.0", "versions": "1.2.0"}, "already includes"),
         ("/blocks", {"package": "pkg:npm/pad@1.3.0", "versions": "1.2.0"}, "already includes"),
         ("/blocks", {"format": "pypi", "package": "pkg:npm/pad"}, "not pypi"),
-        ("/cooldown/exemptions", {"repo": "libs", "package": "pad", "version": "[1.0,2.0)"}, "^1.2.0"),
-        ("/cooldown/exemptions", {"package": "pad", "version": "=> 1"}, "1.2.3"),
-        ("/repositories/libs/cooldown/unblock", {"artifact": "pad", "version": "^1.2.0"}, "exemption"),
+        ("/exceptions", {"kind": "package", "repo": "libs", "subject": "pad", "version": "[1.0,2.0)"},
+         "^1.2.0"),
+        ("/exceptions", {"kind": "package", "subject": "pad", "version": "=> 1"}, "1.2.3"),
+        ("/repositories/libs/cooldown/unblock", {"artifact": "pad", "version": "^1.2.0"}, "pantera allow"),
     ],
 )
 def test_other_text_is_refused_with_advice(client, path, body, advice):

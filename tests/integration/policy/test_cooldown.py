@@ -154,24 +154,24 @@ def errors(a):
 
 def exemptions(a, b, c):
     """On every node at once; whoever may not read the repository neither sees nor makes nor ends them."""
-    made = a.must("POST", "/cooldown/exemptions", {"package": "@ours/*", "reason": "made here"})["id"]
-    own = b.must("POST", "/cooldown/exemptions", {
-        "repo": "central", "package": "org.ours:*", "version": "2.*", "reason": "asked for",
+    made = a.must("POST", "/exceptions", {"subject": "@ours/*", "reason": "made here"})["id"]
+    own = b.must("POST", "/exceptions", {
+        "repo": "central", "subject": "org.ours:*", "version": "2.*", "reason": "asked for",
         "expires": "1d"})["id"]
-    items = c.must("GET", "/cooldown/exemptions")["items"]
-    assert [(e["id"], e["repo"], e["package"], e["version"]) for e in items] == [
-        (made, None, "@ours/*", "*"), (own, "central", "org.ours:*", "2.*")]
+    items = c.must("GET", "/exceptions?kind=package")["items"][::-1]
+    assert [(e["id"], e["repo"], e["subject"], e["version"]) for e in items] == [
+        (made, None, "@ours/*", None), (own, "central", "org.ours:*", "2.*")]
     assert items[1]["created_by"] == "admin" and items[1]["expires"] > items[1]["created_date"]
     some = c.login("some")  # reads npmjs only
-    assert [e["id"] for e in some.must("GET", "/cooldown/exemptions")["items"]] == [made]
-    for body, status in (({"package": "x", "reason": "y"}, 403),
-                         ({"repo": "central", "package": "x", "reason": "y"}, 404)):
-        assert some.api("POST", "/cooldown/exemptions", body).status == status
-    assert some.api("DELETE", f"/cooldown/exemptions/{own}").status == 404
-    assert some.api("DELETE", f"/cooldown/exemptions/{made}").status == 403
-    mine = some.must("POST", "/cooldown/exemptions", {"repo": "npmjs", "package": "x", "reason": "y"})["id"]
-    b.must("DELETE", f"/cooldown/exemptions/{mine}")
-    some.must("DELETE", f"/cooldown/exemptions/{mine}", status=(404,))
+    assert [e["id"] for e in some.must("GET", "/exceptions?kind=package")["items"]] == [made]
+    for body, status in (({"subject": "x", "reason": "y"}, 403),
+                         ({"repo": "central", "subject": "x", "reason": "y"}, 404)):
+        assert some.api("POST", "/exceptions", body).status == status
+    assert some.api("DELETE", f"/exceptions/{own}").status == 404
+    assert some.api("DELETE", f"/exceptions/{made}").status == 403
+    mine = some.must("POST", "/exceptions", {"repo": "npmjs", "subject": "x", "reason": "y"})["id"]
+    b.must("DELETE", f"/exceptions/{mine}")
+    some.must("DELETE", f"/exceptions/{mine}", status=(404,))
     row = a.must("GET", "/audit?action=cooldown.exempt&size=3")["items"]
     assert [(r["actor"], r["resource"]) for r in row][1:] == [("admin", "central/org.ours:*@2.*"),
                                                              ("admin", "@ours/*@*")]
@@ -207,12 +207,12 @@ def an_unblock_stays(cluster):
         node.stop()
     for node in cluster.nodes:  # the decisions are in each replica, not only the blocks out of it
         db = sqlite3.connect(os.path.join(node.data, "replica.db"))
-        rows = db.execute("SELECT key, version, decision, decided_by FROM cooldown_decision"
+        rows = db.execute("SELECT subject, version, created_by FROM exception WHERE kind = 'version'"
                           " ORDER BY 1, 2").fetchall()
         db.close()
-        assert rows == [("com.example.lib", "1.0.0", "allow", "admin"),
-                        ("com.example.lib", "1.1.0", "allow", "admin"),
-                        ("com.example.other_x", "9", "allow", "admin")]
+        assert rows == [("com.example.lib", "1.0.0", "admin"),
+                        ("com.example.lib", "1.1.0", "admin"),
+                        ("com.example.other_x", "9", "admin")]
     cluster.start()
     for node in cluster.nodes:
         assert blocked(signed_in(node)) == left[2:]

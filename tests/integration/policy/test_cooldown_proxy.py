@@ -113,13 +113,14 @@ def freezes(a, b, c):
 
 def exemptions(a, b, c):
     assert versions(b, "ourslib") == ["1.0", "1.1"]
-    made = done(a, "POST", "/cooldown/exemptions", {"package": "ours*", "reason": "made here"})["id"]
+    made = done(a, "POST", "/exceptions",
+                {"kind": "package", "subject": "ours*", "reason": "made here"})["id"]
     assert versions(b, "ourslib") == list(AGES) and file(c, "ourslib", "1.2").status == 200
     assert versions(c, "lib") == ["1.0", "1.1"]
-    done(b, "DELETE", f"/cooldown/exemptions/{made}")
+    done(b, "DELETE", f"/exceptions/{made}")
     assert versions(c, "ourslib") == ["1.0", "1.1"]
     refused(a, "ourslib", "1.2", "TOO_YOUNG")
-    done(c, "POST", "/cooldown/exemptions", {"package": "ours*", "version": "1.2", "repo": "cool",
+    done(c, "POST", "/exceptions", {"kind": "package", "subject": "ours*", "version": "1.2", "repo": "cool",
                                             "reason": "for a moment", "expires": "2s"})
     assert versions(b, "ourslib") == list(AGES)
     wait_until("its end, in an index that is cached", lambda: versions(b, "ourslib") == ["1.0", "1.1"], 10)

@@ -33,9 +33,10 @@ def test_a_release_and_its_end(bench):
     released = bench.admin.api("POST", f"/repositories/{group}/cooldown/unblock", RELEASE)
     assert unquote(released.headers["Pantera-Warning"]).endswith(f"everyone who uses them: {proxy}")
     assert status(bench, group) == 200
-    bench.admin.must("POST", f"/repositories/{group}/cooldown/unrelease", RELEASE)
+    (listed,) = bench.admin.must("GET", f"/exceptions?search={proxy}")["items"]
+    bench.admin.must("DELETE", f"/exceptions/{listed['id']}")
     assert status(bench, group) == 403
-    assert bench.admin.api("POST", f"/repositories/{group}/cooldown/unrelease", RELEASE).status == 404
+    assert bench.admin.api("DELETE", f"/exceptions/{listed['id']}").status == 404
     bench.admin.must("POST", f"/repositories/{group}/cooldown/unblock-all")
     assert status(bench, group) == 200
 
@@ -44,10 +45,10 @@ def test_an_exemption_is_made_for_each_proxy(bench):
     proxy, group = nested_group(bench, days=1)
     second = bench.proxy("npm")
     group = bench.repository("npm-group", members=[group, second])
-    exemption = {"repo": group, "package": "lib", "reason": "ours"}
-    made = bench.admin.must("POST", "/cooldown/exemptions", exemption)
+    exemption = {"kind": "package", "repo": group, "subject": "lib", "reason": "ours"}
+    made = bench.admin.must("POST", "/exceptions", exemption)
     assert status(bench, group) == 200 and "no effect" not in str(made)
-    listed = bench.admin.must("GET", "/cooldown/exemptions?size=100")["items"]
+    listed = bench.admin.must("GET", "/exceptions?size=100")["items"]
     assert {e["repo"] for e in listed if e["id"] in made["ids"]} == {proxy, second}
 
 
@@ -68,8 +69,8 @@ def test_an_exception_for_our_own_package_does_not_reach_its_public_namesake(ben
     bench.admin.must("POST", f"/repositories/{group}/cooldown/unblock", RELEASE)
     assert (status(bench, group), status(bench, proxy)) == (200, 403)
     bench.unblock()
-    exemption = {"repo": group, "package": "lib", "reason": "ours"}
-    assert "no effect" in str(bench.admin.must("POST", "/cooldown/exemptions", exemption))
+    exemption = {"kind": "package", "repo": group, "subject": "lib", "reason": "ours"}
+    assert "no effect" in str(bench.admin.must("POST", "/exceptions", exemption))
     assert status(bench, proxy) == 403
 
 
@@ -98,7 +99,8 @@ def test_a_waiver(bench):
               "affected": [{"package": {"ecosystem": "npm", "name": "lib"}, "versions": ["1.0.0"]}]}
     bench.admin.must("POST", "/advisory-imports", {"source": "test", "records": [record]})
     assert status(bench, group) == 403
-    bench.admin.must("POST", "/waivers", {"repo": group, "advisory": record["id"], "reason": "not reachable"})
+    bench.admin.must("POST", "/exceptions",
+                     {"repo": group, "subject": record["id"], "reason": "not reachable"})
     assert status(bench, group) == 200
 
 
@@ -111,7 +113,7 @@ def reader_of(bench, group, **permissions):
 @pytest.mark.parametrize("path, body", [
     ("/repositories/{group}/cooldown/unblock", json.dumps(RELEASE)),
     ("/repositories/{group}/cooldown/unblock-all", "{}"),
-    ("/cooldown/exemptions", '{"repo": "{group}", "package": "lib", "reason": "ours"}'),
+    ("/exceptions", '{"repo": "{group}", "subject": "lib", "reason": "ours"}'),
 ])
 def test_a_group_gives_no_say_over_members_that_the_caller_cannot_read(bench, path, body):
     proxy, group = nested_group(bench, days=1)
@@ -126,9 +128,9 @@ def test_a_dry_run_does_not_tell_a_hidden_repository_from_a_missing_one(bench):
     proxy, group = nested_group(bench, days=1)
     reader = reader_of(bench, group, api_cooldown_permissions=["read", "write"])
     for name in ("missing", proxy, bench.repository("npm")):
-        body = {"repo": name, "package": "lib", "version": "[1,2)", "reason": "ours"}
+        body = {"kind": "package", "repo": name, "subject": "lib", "version": "[1,2)", "reason": "ours"}
         headers = {"Pantera-Assume": f"repository:{name}:maven-proxy", "Content-Type": "application/json"}
-        answer = reader.request(bench.node.api_port, "POST", "/api/v1/cooldown/exemptions?dry_run=true",
+        answer = reader.request(bench.node.api_port, "POST", "/api/v1/exceptions?dry_run=true",
                                 json.dumps(body).encode(), headers)
         assert answer.json() == {"dry_run": True, "change": "create"}
 

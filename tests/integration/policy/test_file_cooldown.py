@@ -183,8 +183,8 @@ def test_a_checksum_follows_the_decision_about_its_file(site, decision):
         site.bench.block(digest=hashlib.sha256(b"B").hexdigest())
         site.set(duration="2d")
     elif decision == "exempt":
-        exemption = {"repo": site.proxy, "package": "stable.toml", "reason": "urgent"}
-        site.admin.must("POST", "/cooldown/exemptions", exemption)
+        exemption = {"kind": "package", "repo": site.proxy, "subject": "stable.toml", "reason": "urgent"}
+        site.admin.must("POST", "/exceptions", exemption)
     else:
         path, data = ("stable.toml", b"B") if decision == "unblock" else ("stable.toml.sha256", b"sum of B")
         unblock = {"artifact": path, "version": version_of(data)}
@@ -234,7 +234,8 @@ def test_a_file_can_be_unblocked_or_exempted(site):
     assert site.get("dist/tool") == b"first"
     site.get("nightly/tool", 403)
     site.admin.must(
-        "POST", "/cooldown/exemptions", {"repo": site.proxy, "package": "nightly/*", "reason": "ours"}
+        "POST", "/exceptions",
+        {"kind": "package", "repo": site.proxy, "subject": "nightly/*", "reason": "ours"}
     )
     assert site.get("nightly/tool") == b"first"
 

@@ -193,7 +193,8 @@ def test_a_target_refuses_findings_and_unknown_contents_until_they_are_waived(be
         refusal = promote(tag)
         assert (refusal.status, waived in refusal.json()["message"]) == (403, True), refusal
         assert admin.repo("GET", f"/v2/{target}/web/manifests/{tag}").status == 404
-        admin.must("POST", "/waivers", {"advisory": waived, "repo": target, "reason": "accepted"})
+        admin.must("POST", "/exceptions",
+                   {"finding": True, "subject": waived, "repo": target, "reason": "accepted"})
         assert promote(tag).status == 200
     assert "unknown" in promote("bare").json()["warnings"][0]
     admin.must("POST", "/blocks", {"format": "npm", "package": "gated", "reason": "stolen"})

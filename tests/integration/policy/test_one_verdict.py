@@ -131,7 +131,7 @@ def by_malware_record(r):
 
 def by_cooldown(r):
     r.change(cooldown={"duration": "P30D"})
-    r.pantera("cooldown", "release", r.repo, r.name, OLD)
+    r.pantera("allow", r.name, OLD, "--repo", r.repo, "--reason", "needed")
 
 
 def by_findings(r):

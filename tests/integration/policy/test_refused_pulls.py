@@ -47,7 +47,8 @@ def list_packages(admin, image, *purls):
 
 
 def waive(admin, name, repo, **more):
-    return admin.must("POST", "/waivers", {"advisory": name, "repo": repo, "reason": "test"} | more)["id"]
+    return admin.must("POST", "/exceptions",
+                      {"finding": True, "subject": name, "repo": repo, "reason": "test"} | more)["id"]
 
 
 def pull(client, name, reference="1", method="GET", **headers):
@@ -122,7 +123,7 @@ def test_findings_refuse_a_pull_until_they_are_waived_or_gone(bench, reader, kin
 
     waiver = waive(admin, "CVE-2099-1", place.owner)
     assert refusal(reader, place.name) is None
-    admin.must("DELETE", f"/waivers/{waiver}")
+    admin.must("DELETE", f"/exceptions/{waiver}")
     assert refusal(reader, place.name) == message
     scan(admin, image)
     assert refusal(reader, place.name) is None
@@ -361,7 +362,7 @@ def test_real_clients_print_the_reason_and_can_push(bench, syft, tmp_path):
         code, said = run(*words)
         assert code != 0
         assert "Try again after the next run of `pantera scan --tool trivy`" in said
-    cli("scan", "--repository", place.holder, "--program", syft, "--repo-url", f"http://{host}")
+    cli("scan", "--repo", place.holder, "--program", syft, "--repo-url", f"http://{host}")
     assert [run(*words)[0] for words in pulls] == [0, 0]
 
     strict = bench.repository("docker")

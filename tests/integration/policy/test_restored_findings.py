@@ -131,7 +131,7 @@ def test_a_scan_stays_if_its_image_was_deleted_before_it_was_read(make_bench):
 def test_findings_apply_after_a_promotion(make_bench, source):
     web = VulnerableImage(make_bench(), source)
     make_repo(web.node.admin(), "production", pulls=RULE)
-    web.cli("package", "move", "images", "web", "1", "production")
+    web.cli("package", "promote", "images", "web", "1", "production")
     if source == "scan":
         assert web.pull(web.platform, "production") == 403
     wait_until("the copy is read", lambda: web.pull("1", "production") == 403)

@@ -69,8 +69,8 @@ def test_an_unblocked_fix_that_is_cached_needs_no_pull_before_the_outage(tag):
 
 
 def test_an_exemption_does_not_make_each_image_a_fix(tag):
-    exemption = {"repo": tag.proxy, "package": "a/web", "reason": "ours"}
-    tag.bench.admin.must("POST", "/cooldown/exemptions", exemption)
+    exemption = {"kind": "package", "repo": tag.proxy, "subject": "a/web", "reason": "ours"}
+    tag.bench.admin.must("POST", "/exceptions", exemption)
     tag.push(1)
     assert tag.pull("amd64") == 1
     tag.set_down(True)

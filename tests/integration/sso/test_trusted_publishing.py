@@ -381,7 +381,8 @@ def test_the_requests_of_the_official_actions(site, kind, path, audience, member
 def test_commands(site, tmp_path):
     cli = Cli(tmp_path, f"http://127.0.0.1:{site.admin.node.api_port}").login()
     cli("service", "put", "typed", "--role", "writer")
-    made = cli.json("service", "token", "typed", "deploy", "--repo", "file-libs=read,write", "--days", "2w")
+    made = cli.json("service", "token", "typed", "deploy", "--repo", "file-libs=read,write", "--expires",
+                    "2w")
     new = cli("service", "token", "typed", "--replaces", made["id"], "--overlap", "1h").strip()
     assert site.upload(new) == 201 and "file-libs" in cli("service", "tokens", "typed")
     cli("service", "revoke", "typed", made["id"])

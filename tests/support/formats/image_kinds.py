@@ -87,7 +87,7 @@ def check(admin):
     refused = promote("windows")
     assert refused.status == 403 and b"another server" in refused.body, refused
     digest = refused.json()["message"].split()[-1]
-    admin.must("POST", "/waivers", {"advisory": digest, "repo": "prod", "reason": "test"})
+    admin.must("POST", "/exceptions", {"finding": True, "subject": digest, "repo": "prod", "reason": "test"})
     for name in others:
         answer = promote(name)
         assert answer.status == 200 and "no scanner can read" in answer.json()["warnings"][0], (name, answer)

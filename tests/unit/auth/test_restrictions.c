@@ -34,13 +34,13 @@ static const char moment[] =
     "INSERT INTO counter VALUES ('block', 1), ('repository', 2);"
     "INSERT INTO block (kind, key, id, package, versions, reason, exempt, until_ms, created_ms, created_by)"
     " VALUES ('npm', 'bad', 1, 'bad', '*', 'why', ',1,2,', 9000, 1, 'root');"
-    "INSERT INTO cooldown_exemption VALUES (1, 1, 'p', '*', '', 0, 1, NULL), (2, 0, 'ended', '*', '', 2, 1, "
-    "NULL);"
-    "INSERT INTO cooldown_decision (repo_id, key, version, decision, decided_ms) VALUES (1, 'p', '1', "
-    "'allow', 1);"
     "INSERT INTO setting VALUES ('components', '{\"core\":{\"visibility\":\"public\"}}', 1, NULL),"
     " ('old_server', '{\"until_ms\":9000}', 1, NULL);";
 
+#define EXCEPTIONS                                                                                           \
+    "INSERT INTO exception (kind, id, repo_id, subject, version, until_ms, created_ms) VALUES"               \
+    " ('package', 1, 1, 'p', '*', 0, 1), ('package', 2, 0, 'ended', '*', 2, 1),"                             \
+    " ('version', 0, 1, 'p', '1', 0, 1), ('advisory', 1, 0, 'CVE-1', '*', 0, 1)"
 #define A_WEBHOOK                                                                                            \
     "INSERT INTO webhook (id, name, url, events, repositories, enabled, secret, position, created_ms)"       \
     " VALUES (1, 'hook', 'u', '[]', '[]', 1, 's', 0, 1);"
@@ -151,12 +151,13 @@ static const struct example {
       "|an upstream was removed from 'libs'" ONLY_LISTED,
       REVOKED, "", NULL },
     /* the policy */
-    { "DELETE FROM cooldown_exemption", "the exemption of p * in 'libs' was withdrawn",
-      "SELECT group_concat(package) FROM cooldown_exemption", "ended", NULL },
-    { "DELETE FROM cooldown_decision", "the release of p 1 in 'libs' was withdrawn",
-      "SELECT key FROM cooldown_decision", "", "" },
-    { "UPDATE waiver SET id = 2, until_ms = 7000", "the waiver of CVE-1 in every proxy was shortened",
-      "SELECT until_ms FROM waiver", "7000", "INSERT INTO waiver VALUES (1, 'CVE-1', 0, '', 0, 1, NULL)" },
+    { "DELETE FROM exception WHERE kind = 'package'", "the exception for p * in 'libs' was removed",
+      "SELECT group_concat(subject) FROM exception WHERE kind = 'package'", "ended", EXCEPTIONS },
+    { "DELETE FROM exception WHERE kind = 'version'", "the exception for p 1 in 'libs' was removed",
+      "SELECT subject FROM exception WHERE kind = 'version'", "", EXCEPTIONS },
+    { "UPDATE exception SET id = 2, subject = 'cve-1', until_ms = 7000 WHERE kind = 'advisory'",
+      "the exception for CVE-1 in every proxy was shortened",
+      "SELECT until_ms FROM exception WHERE kind = 'advisory'", "7000", EXCEPTIONS },
     { "UPDATE block SET exempt = ',2,3,', until_ms = 8000", "the block of npm bad was widened",
       "SELECT exempt || until_ms FROM block", ",2,9000", NULL },
     { "UPDATE block SET versions = '1'", "npm bad 1 was blocked: why",
@@ -176,12 +177,11 @@ static const struct example {
       "'', 'libs/ann', NULL, NULL, '', '')",
       "before its repository was deleted, the audit log had project.member of 'libs/ann'" ONLY_LISTED,
       REVOKED, "", NULL },
-    { "DELETE FROM repository WHERE id = 1; DELETE FROM repo_key; DELETE FROM cooldown_exemption; DELETE "
-      "FROM cooldown_decision;"
+    { "DELETE FROM repository WHERE id = 1; DELETE FROM repo_key; DELETE FROM exception WHERE repo_id = 1;"
       "DELETE FROM role WHERE name GLOB 'project/*'; DELETE FROM user_role WHERE role GLOB 'project/*';"
       "UPDATE block SET exempt = ',2,'; UPDATE repository SET config = json_remove(config, "
       "'$.repo.members[0]')",
-      "", ROLES_OF_ANN, "dev,project/libs/operator", NULL },
+      "", ROLES_OF_ANN, "dev,project/libs/operator", EXCEPTIONS },
 };
 
 static int answer_keep(void *answer, int count, char **values, char **names)
@@ -280,6 +280,31 @@ static void the_restored_copy_may_have_an_older_schema(void **state)
     examples_check(V0_2);
 }
 
+static void exceptions_are_carried_during_a_hold(void **state)
+{
+    struct fx_meta older, newer;
+
+    fx_meta_open_at(&older, SCHEMA_FLOOR);
+    fx_meta_open(&newer);
+    const char *path =
+        copy_make(&older, NULL,
+                  "INSERT INTO waiver VALUES (1, 'CVE-1', 0, '', 0, 1, NULL);"
+                  "INSERT INTO cooldown_exemption VALUES (1, 1, 'p', '*', '', 0, 1, NULL);"
+                  "INSERT INTO cooldown_decision VALUES (1, 'p', '1', 'allow', 1, NULL, NULL, NULL)");
+    const char *newest = copy_make(
+        &newer, EXCEPTIONS,
+        "DELETE FROM exception WHERE kind = 'package'; UPDATE exception SET reason = '', until_ms = 7000");
+    assert_non_null(strstr(sentences_of_carry(&older, path, newest, true), "p * in 'libs' was removed"));
+    assert_string_equal(
+        file_query(
+            &older, path,
+            "SELECT 'a' || until_ms FROM waiver UNION ALL "
+            "SELECT 'p' FROM cooldown_exemption UNION ALL SELECT 'v' || until_ms FROM cooldown_decision"),
+        "a7000v7000");
+    fx_meta_close(&older);
+    fx_meta_close(&newer);
+}
+
 #define SETTING_PUT(seq, name)                                                                               \
     "INSERT INTO audit VALUES (" #seq ", 2, '', '', '', 'setting.put', 'setting', '" name                    \
     "', NULL, NULL, '', '" name "');"
@@ -327,6 +352,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(restrictions_are_listed_and_carried),
         cmocka_unit_test(the_restored_copy_may_have_an_older_schema),
+        cmocka_unit_test(exceptions_are_carried_during_a_hold),
         cmocka_unit_test(the_settings_of_an_earlier_restore_are_no_restrictions),
         cmocka_unit_test(every_table_has_a_rule_or_a_reason),
     };

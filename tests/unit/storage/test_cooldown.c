@@ -5,6 +5,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/meta/policy/cooldown.h"
+#include "pantera/meta/policy/exception.h"
 
 #define DAY_MS (24ll * 3600 * 1000)
 #define FAR ((int64_t)1 << 50)
@@ -86,10 +87,34 @@ static int config_steps(const char *text)
     }
 }
 
+struct cooldown_state {
+    const char *version;
+    bool allowed, blocked, by_age;
+    const char *reason;
+    int64_t released_ms, until_ms;
+};
+
+static void state_note(const struct cooldown_row_of *row, void *state)
+{
+    struct cooldown_state *s = state;
+
+    if (strcmp(row->version, s->version) != 0)
+        return;
+    s->allowed |= row->allowed;
+    if (row->allowed)
+        return;
+    s->by_age = row->by_age;
+    s->reason = arena_strdup(&fx.arena, row->reason);
+    s->released_ms = row->released_ms;
+    s->until_ms = row->until_ms;
+}
+
 static struct cooldown_state state_of(int64_t repo, const char *key, const char *version, int64_t now)
 {
-    struct cooldown_state s;
-    cooldown_state(fx.reader, repo, key, version, now, &s);
+    struct cooldown_state s = { .version = version };
+
+    cooldown_rows(fx.reader, repo, key, state_note, &s);
+    s.blocked = s.until_ms > now;
     return s;
 }
 
@@ -353,8 +378,6 @@ static void patterns(void **state)
 
 static void exemptions_are_kept(void **state)
 {
-    struct cooldown_exemption *list;
-    unsigned count;
     assert_int_equal(exempt(NULL, "@ours/*", "*", 0), OK);
     assert_int_equal(exempt("npmjs", "left-pad", "1.*", FAR), OK);
     assert_int_equal(exempt("central", "org.ours:*", "*", FAR), OK);
@@ -363,19 +386,17 @@ static void exemptions_are_kept(void **state)
     assert_int_equal(exempt(NULL, "", "*", 0), ERR_BAD_REQUEST);
     assert_int_equal(exempt(NULL, "x", NULL, 0), ERR_BAD_REQUEST);
     assert_int_equal(exempt(NULL, "*********", "*", 0), ERR_BAD_REQUEST);
-    cooldown_exemptions(fx.reader, &fx.arena, 0, &list, &count);
-    assert_int_equal(count, 3);
-    assert_null(list[0].repo);
-    assert_string_equal(list[1].repo, "npmjs");
-    assert_string_equal(list[1].version, "1.*");
-    cooldown_exemptions(fx.reader, &fx.arena, 3, &list, &count);
-    assert_int_equal(count, 2);
-    json_t *gone = json_pack("{s:I}", "id", (json_int_t)list[0].id);
+    assert_int_equal(exceptions_of_kind(fx.reader, &fx.arena, EXCEPTION_PACKAGE).count, 3);
+    struct exceptions all = exceptions_of_packages(fx.reader, &fx.arena, 3);
+    assert_int_equal(all.count, 2);
+    assert_null(all.items[0].repo);
+    assert_string_equal(all.items[1].repo, "npmjs");
+    assert_string_equal(all.items[1].version, "1.*");
+    json_t *gone = json_pack("{s:I}", "id", (json_int_t)all.items[0].id);
     assert_int_equal(fx_run(&fx, "cooldown.unexempt", json_incref(gone), NULL), OK);
     assert_int_equal(fx_run(&fx, "cooldown.unexempt", gone, NULL), ERR_NOT_FOUND);
     assert_int_equal(exempt(NULL, "x", "*", 0), OK);
-    cooldown_exemptions(fx.reader, &fx.arena, 0, &list, &count);
-    assert_int_equal(list[count - 1].id, 4); /* a number is never another's */
+    assert_int_equal(fx_int(&fx, "SELECT max(id) FROM exception"), 4); /* a number is never another's */
 }
 
 static int64_t seen_ms;
@@ -406,7 +427,33 @@ static void what_is_seen_stays_seen(void **state)
     while (more("repo.sweep", json_object()))
         ;
     assert_int_equal(fx_int(&fx, "SELECT count(*) FROM cooldown_seen"), 0);
-    assert_int_equal(fx_int(&fx, "SELECT count(*) FROM cooldown_exemption"), 0);
+    assert_int_equal(fx_int(&fx, "SELECT count(*) FROM exception"), 0);
+}
+
+/* The previous release's three tables stand in for `exception`. */
+static void a_deleted_repository_loses_its_exceptions_during_a_hold(void **state)
+{
+    static const char count[] = "SELECT (SELECT count(*) FROM cooldown_decision) + "
+                                "(SELECT count(*) FROM cooldown_exemption) + (SELECT count(*) FROM waiver)";
+    static const char *const ops[] = { "cooldown.unblock", "cooldown.exempt", "waiver.add" };
+
+    fx_meta_close(&fx);
+    fx_meta_open_at(&fx, SCHEMA_FLOOR);
+    fx_meta_basics(&fx);
+    assert_int_equal(fx_repo(&fx, "mirror",
+                             json_pack("{s:{s:s, s:s}}", "repo", "type", "npm-proxy", "storage", "default")),
+                     OK);
+    for (int i = 0; i < 6; i++) {
+        const char *name = i < 3 ? "first" : "second";
+        json_t *args = json_pack("{s:s, s:s, s:s, s:s, s:s}", "repo", "mirror", "package", name, "advisory",
+                                 name, "version", "1", "reason", "needed");
+        assert_int_equal(fx_run(&fx, ops[i % 3], args, NULL), OK);
+    }
+    assert_int_equal(fx_run(&fx, "repo.delete", json_pack("{s:s}", "name", "mirror"), NULL), OK);
+    assert_int_equal(fx_int(&fx, count), 6);
+    while (more("repo.sweep", json_object()))
+        ;
+    assert_int_equal(fx_int(&fx, count), 0);
 }
 
 static void an_unblock_stays_in_both_spellings(void **state)
@@ -452,7 +499,7 @@ static void unblock_all_allows_what_was_there(void **state)
     assert_true(state_of(3, "left-pad", "1.4", 5000).allowed);
     assert_true(state_of(3, "late", "1", 5000).blocked);
     assert_true(state_of(2, "a.b", "1", 5000).blocked);
-    assert_int_equal(fx_int(&fx, "SELECT count(*) FROM cooldown_decision"), 5);
+    assert_int_equal(fx_int(&fx, "SELECT count(*) FROM exception"), 5);
 }
 
 static struct cooldown_row *list(struct cooldown_query q, unsigned expected, int64_t total)
@@ -507,7 +554,7 @@ static void ended_blocks_and_deleted_repositories_go(void **state)
     while (more("repo.sweep", json_object()))
         ;
     assert_int_equal(fx_int(&fx, "SELECT count(*) FROM cooldown_block"), 0);
-    assert_int_equal(fx_int(&fx, "SELECT count(*) FROM cooldown_decision"), 0);
+    assert_int_equal(fx_int(&fx, "SELECT count(*) FROM exception"), 0);
     assert_int_equal(block(2, "a:b", "2", "TOO_YOUNG", 1, FAR), ERR_NOT_FOUND);
 }
 
@@ -562,6 +609,7 @@ int main(void)
         TEST(blocks_follow_freezes_and_unknowns),
         TEST(patterns),
         TEST(exemptions_are_kept),
+        TEST(a_deleted_repository_loses_its_exceptions_during_a_hold),
         TEST(what_is_seen_stays_seen),
         TEST(ended_blocks_and_deleted_repositories_go),
         TEST(no_list_sorts_or_scans),

@@ -1,10 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The rule by which a proxy refuses vulnerable versions, and waivers of single advisories.
+/* The rule by which a proxy refuses vulnerable versions.
  * What:      turns findings into ranges, which the policy applies like blocks (src/registry/policy).
  * Not here:  malware, which has blocks.
- * Ops:       waiver.add {advisory, repo?, reason, until_ms, by} → {id}: replaces the waiver of this id and
- *              repository.
- *            waiver.remove {id, advisory, repo?}: the last two are for the audit log. NOT_FOUND.
  * Ownership: results belong to the arena.
  * Threads:   the reader's. */
 #ifndef PANTERA_META_ADVISORY_RULE_H
@@ -47,13 +44,6 @@ const char *advisory_rule_next_used(struct meta_reader *r, struct arena *a, cons
 /* Counts a finding in the members finding_count, severity and fixed of `item`. Begin with the most severe. */
 void finding_summarize(struct arena *a, const struct finding *f, const char *version, json_t *item);
 
-struct waiver {
-    int64_t id, created_ms, until_ms; /* until_ms 0: no end */
-    const char *advisory, *reason, *by;
-    const char *repo; /* NULL: in every proxy */
-};
-/* Lists the newest first, also those that have ended. Returns their number. */
-unsigned waivers_list(struct meta_reader *r, struct arena *a, struct waiver **ret);
 /* Until when any id of the finding is waived. 0: it is not waived; INT64_MAX: there is no end. */
 int64_t finding_waived_until(struct meta_reader *r, const struct finding *f, int64_t repo_id);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The cooldown blocks versions that upstream has published only recently.
- * Here are its rows: the configuration, blocked versions, and decisions by people. cooldown_decide
- * (registry.h) decides whether a version is blocked.
+ * Here are its rows: the configuration and the blocked versions. exception.h has what people have allowed.
+ * cooldown_decide (registry.h) decides whether a version is blocked.
  * Ops:     cooldown.config {patch, by?, after} → {more, after}: changes the configuration, then deletes the
  *            blocks of repositories without cooldown and sets a new end for the others. `after` is {} at
  *            first. While there is more, repeat it with the result's `after` and with `continued`.
@@ -14,12 +14,6 @@
  *          cooldown.seen {repo_id, package, versions}: stores that these versions, at most 1000,
  *            are first seen now, unless they were seen before. Also stores that a version is a part
  *            of another: "D in P of <ms>" (src/registry/policy/named.c).
- *          cooldown.exempt {repo?, package, version, reason, until_ms, by?} → {id}
- *          cooldown.unexempt {id, by?}
- *          cooldown.unblock {repo, package, version, by?}: allows a version (released.h), even if it is
- *            not blocked now.
- *          cooldown.unblock_all {repo, before_ms?, by?} → {unblocked, more, before_ms}:
- *            while there is more, repeat it with the before_ms of the first answer.
  * Threads: the reader's. */
 #ifndef PANTERA_META_COOLDOWN_H
 #define PANTERA_META_COOLDOWN_H
@@ -69,17 +63,7 @@ enum err cooldown_config_check(const json_t *body, struct why *why);
  * reference. */
 json_t *cooldown_config_describe(const json_t *config);
 
-struct cooldown_state {
-    bool allowed;    /* by a person */
-    bool blocked;    /* and the block has not ended */
-    bool by_age;     /* blocked because of its age, not by a list */
-    char reason[64]; /* of a block */
-    int64_t released_ms, until_ms;
-};
-void cooldown_state(struct meta_reader *r, int64_t repo_id, const char *key, const char *version,
-                    int64_t now_ms, struct cooldown_state *ret);
-
-/* Lists all rows of a package, including ended blocks, but not ended releases. With the key "" those of all
+/* Lists all rows of a package, including ended blocks, but not ended exceptions. With the key "" those of all
  * packages; then `version` is "KEY VERSION". Strings are valid until `each` returns. */
 struct cooldown_row_of {
     const char *version, *reason; /* reason: of a block */
@@ -88,39 +72,6 @@ struct cooldown_row_of {
 };
 void cooldown_rows(struct meta_reader *r, int64_t repo_id, const char *key,
                    void (*each)(const struct cooldown_row_of *row, void *arg), void *arg);
-
-/* Exempts versions from blocks by age, but not from blocks by lists. `package` and `version` are
- * patterns with * and ?, or what a block accepts (meta/policy/notation.h). They are stored as they
- * were written,
- * because an exemption for every proxy has no format. */
-struct cooldown_exemption {
-    int64_t id, repo_id; /* repo_id 0: for every proxy */
-    const char *repo;    /* NULL: for every proxy */
-    const char *package, *version, *reason, *by;
-    int64_t created_ms, until_ms; /* until_ms 0: until somebody deletes it */
-};
-enum { COOLDOWN_EXEMPTIONS = 1000 };
-/* Lists the exemptions that apply to a repository; repo_id 0: all. Strings are the arena's. */
-void cooldown_exemptions(struct meta_reader *r, struct arena *a, int64_t repo_id,
-                         struct cooldown_exemption **ret, unsigned *ret_count);
-bool cooldown_pattern_fits(const char *pattern, const char *text);
-
-/* An exemption as the repositories of one type read it. Strings are the arena's. */
-struct exempted {
-    const char *key, *versions; /* patterns */
-    const char *range;          /* `versions` as a plain range; NULL: they are not a range */
-};
-struct exempted exempted_read(struct arena *a, const char *type, const struct cooldown_exemption *e);
-/* BAD_REQUEST: the exemption can have no effect in repositories of this type. */
-enum err exemption_usable(struct arena *a, const char *type, const struct cooldown_exemption *e,
-                          struct why *why);
-/* Rewrites the arguments of cooldown.unblock as a plain name and version. BAD_REQUEST: they do not name one
- * version. */
-enum err unblock_make_plain(struct arena *a, const char *type, json_t *args, struct why *why);
-/* True if the exemption is about the package with this key. */
-bool exemption_names(struct arena *a, const char *type, const struct cooldown_exemption *e, const char *key);
-bool exempted_covers(struct arena *a, const char *type, const struct exempted *e, const char *key,
-                     const char *version);
 
 /* Lists when this cluster first saw versions without a date. `version` is borrowed until `each`
  * returns. */

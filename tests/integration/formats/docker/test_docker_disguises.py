@@ -125,7 +125,8 @@ def test_a_disguised_image_needs_a_scan_for_pulls_and_promotions(bench):
     push(admin, name, "wasm", **DISGUISES["wasm"])
     (version,) = admin.must("GET", f"/repositories/{repo}/packages/web?version=wasm")["versions"]
     assert version["kind"] == "image"
-    admin.must("POST", "/waivers", {"advisory": images["wasm"], "repo": repo, "reason": "test"})
+    admin.must("POST", "/exceptions",
+               {"finding": True, "subject": images["wasm"], "repo": repo, "reason": "test"})
     assert not refused(admin, name, ["wasm"])
 
 

@@ -165,7 +165,8 @@ def test_docker_is_refused_an_image_that_it_already_has(make_node, engine, tmp_p
     load_image(engine, tmp_path, name)
     for _ in range(2):
         digest = engine.docker("push", name).stdout.split("digest: ")[1].split()[0]
-    waiver = node.admin().must("POST", "/waivers", {"advisory": digest, "repo": "images", "reason": "test"})
+    waiver = node.admin().must("POST", "/exceptions",
+                               {"finding": True, "subject": digest, "repo": "images", "reason": "test"})
     engine.docker("pull", name)
-    node.admin().must("DELETE", f"/waivers/{waiver['id']}")
+    node.admin().must("DELETE", f"/exceptions/{waiver['id']}")
     assert "denied: UNSCANNED" in engine.docker("pull", name, check=False).stderr

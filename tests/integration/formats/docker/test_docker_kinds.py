@@ -118,7 +118,7 @@ def test_a_tag_has_a_history_and_an_audit_trail(admin, cli):
     assert "_tags" not in cli("audit", "--resource", "prod/app:stable")
     cli("audit", "verify")
 
-    cli("repo", "move", "prod", "live")
+    cli("repo", "rename", "prod", "live")
     make_repo(admin, "prod")
     assert history(admin, "live", "app&tag=stable") == changes and history(admin, "prod") == []
 

@@ -38,8 +38,9 @@ def test_a_block_applies_to_both_names_but_not_to_our_own_namesake(bench, prefix
     assert f"block {bench.blocks[0]} applies" in str(explained)
     bench.admin.must("POST", f"/repositories/{proxy}/cooldown/unblock", {"artifact": name, "version": "1"})
     assert statuses(bench, proxy, name) == [200, 200]
-    full_name = {"artifact": f"library/{name}", "version": "1"}
-    bench.admin.must("POST", f"/repositories/{proxy}/cooldown/unrelease", full_name)
+    full_name = {"subject": f"library/{name}", "version": "1", "repo": proxy, "override_blocks": True}
+    made = bench.admin.must("POST", "/exceptions", full_name | {"reason": "the same image"})
+    bench.admin.must("DELETE", f"/exceptions/{made['id']}")
     assert statuses(bench, proxy, name) == [403, 403]
 
 
@@ -54,14 +55,15 @@ def test_a_block_counts_the_image_under_its_other_name(bench):
 def test_an_exemption_applies_to_both_names(bench, prefix):
     name, proxy = official_image(bench, days=1), bench.proxy("docker", cooldown={"duration": "7d"})
     assert statuses(bench, proxy, name) == [403, 403]
-    exemption = {"repo": proxy, "package": prefix + name, "reason": "trusted"}
-    bench.admin.must("POST", "/cooldown/exemptions", exemption)
+    exemption = {"kind": "package", "repo": proxy, "subject": prefix + name, "reason": "trusted"}
+    bench.admin.must("POST", "/exceptions", exemption)
     assert statuses(bench, proxy, name) == [200, 200]
 
 
 def test_an_exemption_for_all_proxies_does_not_reach_the_official_namesake(bench):
     name, proxy = official_image(bench, days=1), bench.proxy("docker", cooldown={"duration": "7d"})
-    bench.admin.must("POST", "/cooldown/exemptions", {"package": name, "reason": "ours, in another proxy"})
+    bench.admin.must("POST", "/exceptions",
+                     {"kind": "package", "subject": name, "reason": "ours, in another proxy"})
     assert statuses(bench, proxy, name) == [403, 403]
 
 

@@ -126,7 +126,7 @@ def test_symbols_follow_their_version(bench, tmp_path):
     w = signed_in(bench, tmp_path)
     staging, releases, imported = (bench.repository("nuget", keep_deleted="7d") for _ in range(3))
     build, other = Build().push(bench, staging), Build("2.0.0").push(bench, staging)
-    w.run(f"pantera package move {staging} lib 1.0.0 {releases}")
+    w.run(f"pantera package promote {staging} lib 1.0.0 {releases}")
     assert [build.status(bench.admin, repo) for repo in (staging, releases)] == [404, 200]
     w.run(f"pantera package delete {releases} lib 1.0.0")
     assert build.status(bench.admin, releases) == 404
