@@ -16,7 +16,7 @@ struct input_check {
 void input_dispatch(struct http_request *req, const json_t *description);
 /* admit.c: false if the caller lacks a right that depends on the path; the error has been sent. */
 bool input_admit(struct http_request *req);
-/* ignorable.c: `may_ignore` of an input_check. */
+/* unknown.c: `may_ignore` of an input_check. */
 bool input_may_ignore(struct schema_check *c, const struct schema_member *member);
 /* field.c: the path in the request of the culprit of an error (struct why), or NULL. */
 const char *input_field_of(struct arena *a, const struct api_call *call, const char *culprit,

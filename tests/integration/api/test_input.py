@@ -17,6 +17,14 @@ STRICT = {"Prefer": "handling=strict"}
 VALUES = {"string": "text", "integer": 7, "number": 1.5, "boolean": True, "array": [[]], "object": {"a": {}}}
 # RFC 8693 demands that its form ignores unknown keys, an upload is not JSON, and a scan is CycloneDX.
 OWN_BODY = ("auth_exchange_post", "artifacts_put", "components_post", "scans_put")
+# Apart from reads, only these ignore an unknown key. None of them deletes or grants anything.
+TOLERANT = {
+    "auth_token_post", "auth_exchange_post", "auth_refresh_post", "auth_callback_post", "devices_post",
+    "devices_token_post", "mfa_enrol_post", "mfa_confirm_post",
+    "read_only_put", "cluster_transfer_post", "cluster_upgrade_hold_post", "backups_verify_post",
+    "remotes_test_post", "providers_test", "affected_post", "markdown_post", "search_reindex_post",
+    "webhooks_test_post", "webhooks_retry_post", "packages_yank_post", "packages_status_put",
+}
 
 
 @pytest.fixture(scope="module")
@@ -48,6 +56,7 @@ class Trial:
         given.caller = given.owner
         self.target, self.body, self.headers = request_of(given)
         path = re.sub(r"[:*](\w+)", r"{\1}", self.route.pattern)
+        self.if_tolerant = STRICT if self.route.method == "GET" or self.route.handler in TOLERANT else {}
         self.operation = document["paths"][path][self.route.method.lower()]
 
     def send(self, body=None, query="", headers=None, target=None):
@@ -63,7 +72,7 @@ class Trial:
         assert json.loads(response.body).get("field") == field, (changes, response.body)
 
     def try_query(self):
-        self.refuses("colour", query="colour=red", headers=STRICT)
+        self.refuses("colour", query="colour=red", headers=self.if_tolerant)
         for parameter in self.operation.get("parameters", []):
             name, schema = parameter["name"], parameter["schema"]
             if parameter["in"] == "query":
@@ -80,10 +89,11 @@ class Trial:
 
     def try_body(self):
         body = self.body or {}
-        self.refuses("dryRun", body=body | {"dryRun": True})
-        self.refuses("colour", body=body | {"colour": "red"}, headers=STRICT)
+        self.refuses("colour", body=body | {"colour": "red"}, headers=self.if_tolerant)
         content = self.operation.get("requestBody", {}).get("content", {})
         schema = resolved(self.document, content.get("application/json", {}).get("schema", {}))
+        if "dry_run" not in schema.get("properties", {}):
+            self.refuses("dry_run", body=body | {"dry_run": True})
         for key, member in schema.get("properties", {}).items():
             member = resolved(self.document, member)
             if not member.get("readOnly") and key != "permissions":  # a role's body may be the permissions
@@ -95,9 +105,7 @@ class Trial:
             if kind not in member.get("type", "string"):
                 self.refuses(key, body=body | {key: value}, headers=STRICT if member.get("x-lenient") else {})
         for wrong in {key + key[-1], key.upper(), key[1] + key[0] + key[2:], key.replace("_", "-")} - {key}:
-            if not member.get("x-harmless"):
-                assert self.send(body=others | {wrong: "x"}).status == 400, wrong
-            self.refuses(wrong, body={wrong: "x"} | body, headers=STRICT)
+            self.refuses(wrong, body={wrong: "x"} | body, headers=self.if_tolerant)
         if is_required:
             self.refuses(key, body=others)
         if member.get("minLength"):
@@ -113,7 +121,6 @@ def test_wrong_input_is_named_and_changes_nothing(server, document, route):
         prepared = server.audit()[0]["seq"]
         trial.try_query()
         if route.method != "GET":
-            trial.refuses("dry-run", query="dry-run=true")
             trial.refuses("dry_run", query="dry_run=yes")
             trial.try_empty_names()
             if route.handler not in OWN_BODY:
@@ -125,17 +132,48 @@ def test_wrong_input_is_named_and_changes_nothing(server, document, route):
         # Changes of members are logged after their answer, so those rows can be of an earlier request.
         assert [row for row in server.audit(prepared) if row["resource_type"] != "cluster"] == []
 
-        response = trial.send(query="colour=red")  # as a program for an earlier release may
-        assert response.status != 400, response.body
-        if route.method != "GET" and response.status < 300 and route.handler not in OWN_BODY:
-            assert any("'colour'" in warning for warning in warnings_of(response))
+        if trial.if_tolerant:
+            response = trial.send(query="colour=red")
+            assert response.status != 400, response.body
+            if route.method != "GET" and response.status < 300 and route.handler not in OWN_BODY:
+                assert any("'colour'" in warning for warning in warnings_of(response))
     finally:
         tidy_up(given, server.audit(first))
+
+
+READABLE = {route.pattern for route in ROUTES if route.method == "GET"}
+# Their GET returns something other than the document that they write, such as a preview or a list.
+NOT_A_DOCUMENT = ("artifacts_put", "devices_put", "old_server_put", "properties_patch", "read_only_put",
+                  "repositories_move", "scans_put")
+
+
+@pytest.mark.parametrize("route", [
+    route for route in ROUTES if route.table == "api" and route.method in ("PUT", "PATCH")
+    and route.pattern in READABLE and route.handler not in NOT_A_DOCUMENT], ids=str)
+def test_what_a_get_returns_can_be_sent_back(server, document, route):
+    given, first = RouteObjects(server, route), server.audit()[0]["seq"]
+    try:
+        trial = Trial(given, document)
+        assert trial.send().status < 300
+        read = given.caller.api("GET", trial.target)
+        assert read.status == 200, read.body
+        response = trial.send(body=json.loads(read.body), headers=STRICT)
+        assert response.status < 300, response.body
+    finally:
+        tidy_up(given, server.audit(first))
+
+
+def test_a_listed_rate_limit_can_be_sent_back(server):
+    server.admin.must("PUT", f"{API}/rate-limits/admin", {"requests_per_minute": 100_000})
+    (listed,) = server.admin.must("GET", f"{API}/rate-limits")["items"]
+    server.admin.must("PUT", f"{API}/rate-limits/admin", listed)
+    server.admin.must("DELETE", f"{API}/rate-limits/admin")
 
 
 @pytest.mark.parametrize("method, path, body, field", [
     ("POST", "/auth/token/generate", {"repository": "open-file"}, "repository"),
     ("POST", "/auth/token/generate", {"repos": ["open-file"]}, "repos"),
+    ("POST", "/auth/token/generate", {"lable": "ci"}, "lable"),
     ("POST", "/auth/token/generate", {"scopes": ["read"]}, "scopes"),
     ("POST", "/auth/token/generate", {"expires_in": 60}, "expires_in"),
     ("POST", "/auth/token/generate?repositories=open-file", {}, "repositories"),
@@ -176,13 +214,7 @@ def test_a_limit_or_a_mistake_is_not_ignored(server, method, path, body, field):
 
 
 @pytest.mark.parametrize("method, path, body, key", [
-    ("POST", "/auth/token/generate", {"lable": "ci"}, "lable"),
-    ("POST", "/auth/token/generate", {"description": "ci"}, "description"),
-    ("POST", "/auth/token/generate", {"dry_run": False}, "dry_run"),
-    ("PUT", "/users/harmless", {"pass": PASSWORD, "disabled": False}, "disabled"),
-    ("PUT", "/roles/harmless", {"permissions": {}, "description": "x"}, "description"),
-    ("DELETE", "/repositories/open-file/read-only", {"repository": "open-file"}, "repository"),
-    ("PUT", "/roles/harmless", {"permissions": {}, "tags": ["a"], "version": 1}, "tags"),
+    ("GET", "/users?colour=red", None, "colour"),
     ("GET", "/users?size=many", None, "size"),
 ])
 def test_harmless_input_gets_a_warning(server, method, path, body, key):
