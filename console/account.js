@@ -62,9 +62,7 @@ export async function signInScreen(done) {
         await signIn(name, password, code);
       } catch (e) {
         if (e.status !== 401) throw e;
-        // During an upgrade, a node of 0.4.0 can answer, which sends no cause.
-        const needsCode = e.cause ? e.cause === 'SECOND_FACTOR' : e.message.includes('mfa_code');
-        if (!needsCode) throw new Error(t('wrong password'));
+        if (e.cause !== 'SECOND_FACTOR') throw new Error(t('wrong password'));
         if (code) throw new Error(t('wrong code'));
         ask([codeField], value);
         place.querySelector('input').focus();

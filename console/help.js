@@ -25,9 +25,8 @@ const symbols = {
   refused: 'block'
 };
 
-// A node of an older release suggests another route, and calls the subject `artifact`.
 const repair = (reader, repository, {method, path, body}) => body?.version ?
-    allowDialog(reader, {subject: body.subject ?? body.artifact, version: body.version, repo: repository}) :
+    allowDialog(reader, {subject: body.subject, version: body.version, repo: repository}) :
     reader.send(method, path, body);
 
 // A question that the server does not understand stays in the form.

@@ -117,8 +117,8 @@ export class Stored {
 }
 
 /**
- * Gives a function that marks the objects of a list that come from a file. A cluster in the middle of an
- * upgrade refuses the request, and has no such objects.
+ * Gives a function that marks the objects of a list that come from a file. The marks are optional, so a
+ * failed request leaves them out.
  * @type {(kind: string) => Promise<SourceTag>}
  */
 export async function sourceTags(kind) {

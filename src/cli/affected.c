@@ -165,7 +165,7 @@ static void downloads_print(struct cli *cli, const json_t *answer)
         return;
     }
     if (!json_is_object(period)) {
-        printf("\nDownloaded: unknown; downloads are recorded only after the cluster finishes its upgrade\n");
+        printf("\nDownloaded: unknown; the cluster has not started to record downloads yet\n");
         return;
     }
     json_array_foreach (rows_of(answer, "downloads"), i, download)
@@ -183,7 +183,6 @@ static void downloads_print(struct cli *cli, const json_t *answer)
                   (const char *const[]){ "NODE:node", "FROM:from", "UNTIL:until", "REASON:reason", NULL });
 }
 
-/* A server before 0.5.0 gives no verdict, and does not know its gaps. */
 static void verdict_print(struct cli *cli, const json_t *answer)
 {
     const char *verdict = json_get_text(answer, "verdict");
@@ -196,13 +195,8 @@ static void verdict_print(struct cli *cli, const json_t *answer)
         puts("Possibly affected.");
     else if (strcmp(verdict, "none_found") == 0)
         puts(json_array_size(gaps) ? "None found, but not everything was checked." : "None found.");
-    else
-        puts("No overall result is available, because the server runs an older release. The results above "
-             "may be incomplete.");
     json_array_foreach (gaps, i, gap)
         cli_print_line(arena_printf(&cli->arena, "Not checked: %s", json_get_text(gap, "message")));
-    if (!gaps && !json_flag_at(answer, "contents_ready"))
-        puts("Not checked: stored packages that have not been analyzed yet");
 }
 
 static void contained_print(struct cli *cli, const json_t *answer)

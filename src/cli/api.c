@@ -87,7 +87,6 @@ static bool content_add(struct cli *cli, struct cli_request *request, int count,
         return query_add(cli, request, count, assignments);
     json_t *fields = cli_values_read(cli, count, assignments);
     request->text = fields ? json_text(&cli->arena, json_incref(fields)) : NULL;
-    cli->lenient = false; /* A mistyped key is an error. */
     return fields != NULL;
 }
 

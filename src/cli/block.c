@@ -167,10 +167,6 @@ int cli_block_add(struct cli *cli, int argc, char **argv)
 {
     if (!package_list_options_fit(cli, argc))
         return CLI_USAGE;
-    /* Release 0.3.0 would ignore `dry_run`. This route answers only if all nodes know dry runs. */
-    int code = cli_option(cli, "dry-run") ? cli_do(cli, "GET", "/config/objects", NULL) : CLI_OK;
-    if (code != CLI_OK)
-        return code;
     if (!argc)
         return list_block(cli);
     const char *what = argv[0] + strspn(argv[0], " "), *colon = strchr(what, ':');
@@ -192,6 +188,7 @@ int cli_block_add(struct cli *cli, int argc, char **argv)
         json_object_set_new(body, "format", json_stringn(what, (size_t)(colon - what)));
         json_object_set_new(body, "package", json_string(colon + 1));
     }
+    int code;
     json_t *block = json_in(&cli->arena, cli_must(cli, "POST", blocks_path(cli), body, &code));
     if (block)
         understood(cli, block);

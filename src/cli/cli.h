@@ -37,9 +37,8 @@ struct cli {
     bool token_stored; /* `token` belongs to the session that `pantera login` stored */
     bool was_answered; /* the last request got a response, with any status */
     bool restoring;    /* the server restarts and forgets our session: those errors are not printed */
-    /* Bodies have keys that the user wrote, in a command whose earlier releases ignored unknown ones. The
-     * server then warns of such a key, and does not refuse it. */
-    bool lenient;
+    const char *server_version; /* NULL until server_version.c has asked; "" if the server did not say */
+    bool has_reported_version;
     bool only_creates;      /* the user typed `create` for a command that can also replace an object */
     const char *commit;     /* of the source */
     const char *request_id; /* for all requests to the server; NULL: it gives each one its own */
@@ -175,7 +174,7 @@ void cli_say_tamed(const char *fmt, ...) PRINTF_LIKE(1, 2); /* cli_say for other
 void cli_done(const struct cli *cli, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Prints a table. Columns are "TITLE:member", ended by NULL. Joins arrays with commas; uses cli_tame. */
 void cli_table(const json_t *rows, const char *const columns[]);
-/* Replaces `key` in the rows that have `better_key`, which older servers lack. Returns `rows`. */
+/* Replaces `key` in the rows that have `better_key`. Returns `rows`. */
 json_t *cli_rows_prefer(json_t *rows, const char *better_key, const char *key);
 /* Prints JSON with --json, otherwise a table. Takes rows. */
 int cli_show(const struct cli *cli, json_t *rows, const char *const columns[]);
@@ -204,5 +203,10 @@ int cli_job_started(struct cli *cli, const char *path, json_t *body);
 #define CLI(noun, verb, words, least, most, options, signed_in, run, summary, example)                       \
     int run(struct cli *cli, int argc, char **argv);
 #include "src/cli/commands.def"
+
+/* --- server_version.c --- */
+
+bool cli_server_predates(struct cli *cli, const char *release); /* false if the version is unknown */
+bool cli_server_is_supported(struct cli *cli);                  /* false: the reason has been printed */
 
 #endif

@@ -19,7 +19,7 @@ static void print_upgrade(const json_t *status)
     const char *state = json_get_text(upgrade, "state"), *version = json_get_text(status, "version");
     size_t i;
 
-    if (!upgrade || (strcmp(state, "done") == 0 && !json_is_true(json_object_get(upgrade, "hold"))))
+    if (strcmp(state, "done") == 0 && !json_is_true(json_object_get(upgrade, "hold")))
         return;
     printf("\ncluster version %s: nodes can run this release or a later one\n", version);
     if (json_array_size(obstacles))
@@ -146,8 +146,6 @@ static void show_view_of_node(struct cli *cli)
     cli->direct = true;
     json_t *status = cli_call(cli, "GET", "/cluster/view", NULL, &http_status);
     if (json_object_get(status, "members")) {
-        if (!json_object_get(status, "view")) /* Servers up to 0.7.0 always report their own view. */
-            print_source(status);
         print_status(cli, status);
     } else if (http_status == 401 || http_status == 403) {
         cli_say("to see which members this node can reach, provide an administrator's password or API token");
@@ -180,9 +178,6 @@ int cli_cluster_upgrade(struct cli *cli, int argc, char **argv)
     }
     json_t *status =
         cli_must(cli, "POST", arena_printf(&cli->arena, "/cluster/upgrade/%s", argv[0]), NULL, &code);
-    if (code == CLI_NOT_FOUND)
-        cli_say("this node's release does not support upgrade holds; connect to an upgraded node, or start "
-                "the new release with PANTERA_NODE_UPGRADE_HOLD=true");
     while (strcmp(json_get_text(json_object_get(status, "upgrade"), "state"), "migrating") == 0) {
         json_decref(status);
         cli_pause(cli, MIGRATION_LOOK_MS);

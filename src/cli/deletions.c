@@ -77,7 +77,6 @@ void deletions_begin(struct cli *cli, const struct cli_command *command)
     cli->request_id = id;
 }
 
-/* A server before 0.8.0 has no such list, and then there is nothing to say. */
 void deletions_tell(struct cli *cli)
 {
     int status;

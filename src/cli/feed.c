@@ -178,7 +178,6 @@ static int feed_import(struct cli *cli, char *place, const char *source)
 {
     struct feed f = { .cli = cli, .source = source, .batch = json_in(&cli->arena, json_array()) };
     struct stat st;
-    cli->lenient = true;
     buf_init(&f.file, OSV_FILE_MOST);
     bool exists = stat(place, &st) == 0;
     if (exists && S_ISDIR(st.st_mode))

@@ -77,7 +77,7 @@ static const char *const *request_headers(struct cli *cli, const struct cli_requ
     for (size_t i = 0; i < CLI_HEADERS; i++)
         if (r->headers[i])
             *next++ = r->headers[i];
-    if (!r->url && !cli->lenient)
+    if (!r->url)
         *next++ = "Prefer: handling=strict";
     if (cli->only_creates && strcmp(r->method, "PUT") == 0)
         *next++ = "If-None-Match: *";
@@ -108,6 +108,11 @@ json_t *cli_send(struct cli *cli, struct cli_request *r)
     if (!r->url && (r->precedes_change || strcmp(r->method, "GET") != 0) && !path_is_exact(cli, r->path)) {
         r->status = 400;
         return json_pack("{s:s}", "message", "a name or path segment cannot be empty, '.' or '..'");
+    }
+    /* The first releases would carry out a dry run for real. */
+    if (!r->url && strstr(r->path, "dry_run=true") && !cli_server_is_supported(cli)) {
+        r->status = 400;
+        return json_pack("{s:s}", "message", "the dry run was not sent");
     }
     buf_init(body, MIB(16));
     c.exchange.request = (struct client_request){
@@ -199,6 +204,8 @@ int cli_report(struct cli *cli, const struct cli_request *r, const json_t *answe
         cli_say("It already exists. To change it, use `put` instead of `create`.");
     if (!r->url && !message && status >= 400 && status <= 405)
         address_advise(cli);
+    else if (!r->url && (status == 400 || status == 404 || status == 405))
+        (void)cli_server_is_supported(cli); /* An old server lacks routes and keys. */
     return cli_exit_code(status);
 }
 

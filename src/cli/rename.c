@@ -71,7 +71,7 @@ int cli_repo_rename(struct cli *cli, int argc, char **argv)
                                .path = cli_path(cli, "repositories", argv[0], "/move"),
                                .precedes_change = true };
     cli->result = json_in(a, cli_send(cli, &get));
-    const char *losses = losses_text(a, cli->result); /* Servers before 0.8.0 have no preview. */
+    const char *losses = losses_text(a, cli->result);
 
     if (*losses)
         cli_say("warning: these refer to '%s' by name, and lose their access with the new name:%s", argv[0],

@@ -60,16 +60,10 @@ int cli_repo_types(struct cli *cli, int argc, char **argv)
                 : cli_get(cli, "/repository-types", "types", NULL);
 }
 
-/* Release 0.3.0 ignores `dry_run` and deletes. /config/objects answers only if all nodes know dry runs. */
 static int delete_dry_run(struct cli *cli, const char *name)
 {
-    int code = cli_do(cli, "GET", "/config/objects", NULL);
-    if (code == CLI_NOT_FOUND) {
-        cli_say("this server is too old for a dry run; nothing was changed");
-        return CLI_FAILED;
-    }
-    if (code == CLI_OK)
-        code = cli_do(cli, "DELETE", cli_path(cli, "repositories", name, "?dry_run=true"), NULL);
+    int code = cli_do(cli, "DELETE", cli_path(cli, "repositories", name, "?dry_run=true"), NULL);
+
     if (code == CLI_OK && !cli->json)
         printf("would delete the repository '%s' and all its files\n", name);
     return code;

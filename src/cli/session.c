@@ -273,6 +273,8 @@ int cli_login(struct cli *cli, int argc, char **argv)
     json_decref(store);
     const char *typed = cli->url;
     int code = cli_find_api(cli);
+    if (!code && !cli_server_is_supported(cli))
+        code = CLI_FAILED;
     if (!code)
         code = cli_option(cli, "browser") ? cli_by_browser(cli, &answer) : by_typed_password(cli, &answer);
     if (code)

@@ -29,7 +29,6 @@ json_t *cli_values_read(struct cli *cli, int argc, char **argv)
     json_t *seen = json_in(&cli->arena, json_object());
     for (int i = 0; i < argc; i++)
         cli_key_note(cli, seen, argv[i]);
-    cli->lenient = true;
     bool good = file || argc;
     for (int i = 0; good && i < argc; i++)
         good = json_object_update_recursive(values, json_in(&cli->arena, assignment_read(cli, argv[i]))) == 0;
@@ -132,10 +131,7 @@ int cli_storage_put(struct cli *cli, int argc, char **argv)
 
     if (is_dry_run)
         path = arena_printf(&cli->arena, "%s%cdry_run=true", path, strchr(path, '?') ? '&' : '?');
-    /* A node of 0.3.0 would save the storage despite the parameter, and lacks this route. */
-    int code = is_dry_run ? cli_do(cli, "GET", "/config/objects", NULL) : CLI_OK;
-    if (code == CLI_OK)
-        code = values_put(cli, path, argc - 1, argv + 1);
+    int code = values_put(cli, path, argc - 1, argv + 1);
     if (code == CLI_OK && is_dry_run)
         cli_say("dry run: these settings would be accepted");
     return code;

@@ -84,8 +84,6 @@ void cli_freed_say(struct cli *cli, const char *repository, const json_t *total)
     json_int_t bytes = number_at(total, "freed_bytes"), seconds = number_at(total, "freed_after_seconds");
     const char *size = cli_size_text(&cli->arena, (double)bytes);
 
-    if (!json_object_get(total, "freed_bytes"))
-        return;
     fflush(stdout);
     if (bytes == 0)
         cli_say("a run would free no storage, because the content is still in use");

@@ -6,7 +6,7 @@
 #include "src/cli/cli.h"
 
 void cli_freed_add(json_t *total, const json_t *page); /* `total` can be NULL */
-/* Prints to standard error, so that scripts get only the list. Prints nothing for an older server. */
+/* Prints to standard error, so that scripts get only the list. */
 void cli_freed_say(struct cli *cli, const char *repository, const json_t *total);
 
 #endif

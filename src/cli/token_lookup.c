@@ -101,11 +101,7 @@ int cli_token_revoke(struct cli *cli, int argc, char **argv)
         cli_say("this token is already revoked (owner: '%s')", owner);
         return CLI_NOT_FOUND;
     }
-    const char *rest = arena_printf(&cli->arena, "/tokens/%s", cli_escape(cli, argv[0]));
-    bool is_project = strchr(owner, '/') != NULL; /* Older servers have only the route for users. */
-    int code =
-        cli_do(cli, "DELETE",
-               is_project ? cli_path(cli, "tokens", argv[0], "") : cli_path(cli, "users", owner, rest), NULL);
+    int code = cli_do(cli, "DELETE", cli_path(cli, "tokens", argv[0], ""), NULL);
     if (code == CLI_OK)
         cli_say("revoked a token owned by '%s'", owner);
     return code;

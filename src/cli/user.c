@@ -214,7 +214,6 @@ int cli_role_put(struct cli *cli, int argc, char **argv)
         file ? cli_file_object(cli, file) : json_in(&cli->arena, json_pack("{s:{}}", "permissions"));
     if (!body)
         return CLI_USAGE;
-    cli->lenient = file != NULL;
     json_t *permissions = json_object_get(body, "permissions");
     if (!grants_read(cli, permissions ? permissions : body, argc - 1, argv + 1))
         return CLI_USAGE;

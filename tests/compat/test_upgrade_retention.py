@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """An upgrade never makes a retention rule delete more."""
 import itertools
+import json
 import random
+from urllib.parse import quote
 
 import pytest
 
@@ -287,6 +289,12 @@ def test_rules_that_are_saved_during_a_hold_keep_their_meaning(make_node):
     save(node, "images")
     save(node, "images", REVIEWS)
     save(node, "files", {"older_than": "5d"}, {"protect": True, "packages": ["releases/*"]})
+    document = {"repo": {"type": "file", "storage": "default", "retention": [REVIEWS]}}
+    step = {"method": "PUT", "path": "/repositories/files", "body": document}
+    (planned,) = node.admin().must("POST", "/config/plan", {"steps": [[step]]})["answers"]
+    assert planned["status"] == 200, planned
+    draft = quote(json.dumps([REVIEWS]))
+    assert "finalized" in str(node.admin().must("GET", f"/repositories/images/retention?rules={draft}"))
     refused = node.admin().api("PATCH", "/repositories/images",
                                {"repo": {"retention": [REVIEWS | {"match_on": "paths"}]}})
     assert refused.status >= 400 and b"0.9.0" in refused.body

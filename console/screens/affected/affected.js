@@ -79,12 +79,10 @@ const countsText = (answer) => ['running', 'downloads', 'pulls', 'contained', 's
                                    .join(' · ');
 
 /**
- * The gaps qualify an empty result, so they are part of it. After a match, they are the lesser news. A node
- * before 0.5.0 gives no verdict.
+ * The gaps qualify an empty result, so they are part of it. After a match, they are the lesser news.
  * @param {Json} answer
  */
 function verdictNotice(answer) {
-  if (!answer.verdict) return null;
   const verdict =
       h('p', null, h('strong', null, t(`affected.verdict.${answer.verdict}`)), ' ', countsText(answer));
   const gaps = gapList(answer.unchecked.map((/** @type {Json} */ gap) => gap.message));

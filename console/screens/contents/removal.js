@@ -43,7 +43,7 @@ function remove(place, item, headers) {
 /** @type {(place: Place, item: Json) => Promise<string>} */
 async function question(place, item) {
   if (isCache(place)) return t('ask.forget', {name: item.path});
-  const keeping = await keepingText(place.repo);
+  const keeping = keepingText(place.repo);
   if (!isFolder(item)) return `${t('deletion.ask', {name: item.path})} ${keeping}`;
   const {file_count: count, file_count_exact: isExact} =
       await get(`${api(place.name)}/tree?limit=1&count=true&path=${encodeURIComponent(item.path)}`);
@@ -80,7 +80,7 @@ async function askToRemove(place, items) {
   const box = dialog(
       t(isCache(place) ? 'files.ask forget' : 'selection.ask delete', {n: number(items.length)}),
       nameList(items.map(shownName)), items.some(isFolder) && h('p', null, t('files.with contents')),
-      !isCache(place) && h('p', null, await keepingText(repo)),
+      !isCache(place) && h('p', null, keepingText(repo)),
       buttons(
           action(t('cancel'), () => box.close()),
           action(t(isCache(place) ? 'forget' : 'delete'), run, {kind: 'bad'})));

@@ -15,23 +15,13 @@ function periodText(period) {
 }
 
 /**
- * Until the upgrade to 0.8.0 is finalized, only an explicit `keep_deleted` keeps anything, and it keeps no
- * repository. A node that still runs an earlier release has no such route.
- */
-async function isBeforeRecords() {
-  const {recording} = await get('/deletions').catch(() => ({}));
-  return !recording;
-}
-
-/**
  * The sentence for a dialog that asks whether to delete files of `repo`, or the repository itself.
- * @type {(repo: Json, what?: 'files'|'repository') => Promise<string>}
+ * @type {(repo: Json) => string}
  */
-export async function keepingText(repo, what = 'files') {
+export function keepingText(repo) {
   const isDefault = !repo.keep_deleted;
   const period = repo.keep_deleted || DEFAULT_PERIOD;
   if (kindOf(repo.type) !== 'hosted' || repo.build_cache || !/[1-9]/.test(period)) return t('keeping.none');
-  if ((isDefault || what === 'repository') && await isBeforeRecords()) return t('keeping.none');
   return t(isDefault ? 'keeping.default' : 'keeping.set', {time: periodText(period)});
 }
 
@@ -43,6 +33,6 @@ export function keepingNotes(names) {
   const distinct = [...new Set(names)];
   return Promise.all(distinct.map(async (name) => {
     const {repo} = await get(repositoryApi(name)).catch(() => ({}));
-    return repo && h('p', null, distinct.length > 1 && `${name}: `, await keepingText(repo));
+    return repo && h('p', null, distinct.length > 1 && `${name}: `, keepingText(repo));
   }));
 }

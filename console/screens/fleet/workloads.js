@@ -34,7 +34,7 @@ export const WORKLOAD_COLUMNS = [
 ];
 
 /**
- * Without agents there is no card. A node of an older release has no such route, which is no error.
+ * Without agents there is no card. The rest of the page does not depend on this request.
  * @type {(repository: string, name: string, version: string, reader: Reader) => Promise<Content>}
  */
 export async function runningCard(repository, name, version, reader) {

@@ -205,7 +205,7 @@ const storages = (status) =>
 
 /** @type {(status: Json) => Problem[]} */
 function waitingUpgrade({upgrade}) {
-  if (!upgrade?.waits_for.length) return [];
+  if (!upgrade.waits_for.length) return [];
   return [{
     tone: 'warn',
     icon: 'cluster',
@@ -215,7 +215,7 @@ function waitingUpgrade({upgrade}) {
   }];
 }
 
-/** A node of an older release has no such route. @type {() => Promise<Problem[]>} */
+/** @type {() => Promise<Problem[]>} */
 async function pausedRetention() {
   const answer = await get('/agents?size=1').catch(() => null);
   if (!answer?.retention_paused) return [];

@@ -3,16 +3,13 @@
 import {exchange} from '../../api.js';
 
 /**
- * The `size` most severe fixes, or null if there are none. A node of an older release has no such route.
+ * The `size` most severe fixes, or null if there are none.
  * @type {(reader: Reader, size: number) => Promise<Content>}
  */
 export async function fixesCard(reader, size) {
   if (!reader.may('api_cooldown_permissions', 'read')) return null;
-  const answer = await exchange('GET', `/cooldown/fixes?size=${size}`, undefined, {}, true).catch((error) => {
-    if (error.status !== 404) throw error;
-    return null;
-  });
-  if (!answer?.value.items.length) return null;
+  const answer = await exchange('GET', `/cooldown/fixes?size=${size}`, undefined, {}, true);
+  if (!answer.value.items.length) return null;
   const {fixList} = await import('../policy/fix_list.js');
   return fixList(reader, answer.value, answer.headers.has('Pantera-Incomplete'));
 }

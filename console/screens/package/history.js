@@ -41,7 +41,7 @@ function columnsOf(repository, about) {
 }
 
 /**
- * Without entries there is no card. A node of an older release has no history, which is no error.
+ * Without entries there is no card. Only hosted repositories have a history.
  * @param {string} repository
  * @param {Json} about all images of the name
  * @returns {Promise<Content>}

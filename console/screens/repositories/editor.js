@@ -67,7 +67,7 @@ function management(name, repo, readOnly, reader) {
       [{name: 'reason', type: 'text'}],
       (/** @type {Json} */ value) => reader.send('PUT', `${api}/read-only`, value), t('make read-only'));
   const rename = () => renameDialog(name, reader);
-  const ask = async () => `${t('deletion.ask', {name})} ${await keepingText(repo, 'repository')}`;
+  const ask = () => `${t('deletion.ask', {name})} ${keepingText(repo)}`;
   const remove = async () => {
     const headers = deletionHeaders();
     await call('DELETE', api, undefined, headers);

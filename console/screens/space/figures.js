@@ -20,7 +20,6 @@ export async function quotaTag(repository) {
 
 /** @param {Json} preview */
 export function freedText({freed_bytes: bytes, freed_after_seconds: seconds}) {
-  if (bytes === undefined) return '';  // The node runs an older release.
   if (!bytes || !seconds) return t('space.freed', {size: size(bytes)});
   return t('space.freed later', {size: size(bytes), period: duration(seconds)});
 }

@@ -30,7 +30,6 @@ function progress(rewrite) {
 /** @type {(status: Json, reader: Reader) => Content} */
 export function upgradeCard(status, reader) {
   const {upgrade, version} = status;
-  if (!upgrade) return null;  // a node of 0.3.0 has answered
   const obstacles = upgrade.waits_for.map((/** @type {Json} */ obstacle) => row(obstacleText(obstacle)));
   const state = t(`upgrade.state.${upgrade.state}`, {version: upgrade.target_version});
   return card(

@@ -118,7 +118,7 @@ void config_write(struct config_run *run, struct config_item *o)
         value_write(run, writes.items[i].object, writes.items[i].value);
     if (needs_mark && config_may_mark(run))
         mark_write(run, o, json_pack("{s:s, s:b}", "source", run->source, "made", adopts_fully));
-    if (!o->file && o->change != CONFIG_DELETE && config_may_release(run))
+    if (!o->file && o->change != CONFIG_DELETE && config_may_mark(run))
         mark_write(run, o, NULL);
     if (!run->failure && o->change == CONFIG_CREATE && o->kind == CONFIG_WEBHOOK &&
         !*json_get_text(o->wanted, "secret"))

@@ -222,7 +222,7 @@ static int files_run(struct cli *cli, const json_t *paths, bool applies)
     return differs && !applies ? CLI_DIFFERS : CLI_OK;
 }
 
-/* With --wait: until the server answers and all its nodes have dry runs, as after a rolling upgrade. */
+/* With --wait: until the server answers. A token needs no sign-in, so another request finds that out. */
 static int sign_in_waiting(struct cli *cli)
 {
     const char *wait = cli_option(cli, "wait");

@@ -116,10 +116,9 @@ struct config_items {
 
 /* Who judges the objects. */
 enum config_judge {
-    CONFIG_DRY_RUNS, /* a cluster of 0.4.0, which sees one object at a time */
-    CONFIG_PLAN,     /* the server, which sees all of them together */
-    CONFIG_PREVIEW,  /* the same for a caller who may only read */
-    CONFIG_OFFLINE,  /* this program */
+    CONFIG_PLAN,    /* the server, which sees all of them together */
+    CONFIG_PREVIEW, /* the same for a caller who may only read */
+    CONFIG_OFFLINE, /* this program */
 };
 
 struct config_run {
@@ -216,8 +215,7 @@ void config_judge_choose(struct config_run *run, bool accepts_preview);
 struct config_items config_judge(struct config_run *run, struct config_items objects);
 
 /* --- ownership.c --- */
-bool config_may_release(const struct config_run *run); /* only administrators can remove a mark */
-bool config_may_mark(const struct config_run *run);    /* without writing the object */
+bool config_may_mark(const struct config_run *run); /* only administrators set or remove a mark alone */
 const char *config_next_source(struct config_run *run, const struct config_item *o);
 enum config_change config_mark_change(struct config_run *run, const struct config_item *o);
 void config_leavers_plan(struct config_run *run); /* the objects that have left the files */

@@ -159,9 +159,8 @@ static void creation_guard(struct config_run *run, struct config_item *o)
 
 void config_guard(struct config_run *run)
 {
-    bool sees_single_objects = run->judge == CONFIG_DRY_RUNS || run->judge == CONFIG_OFFLINE;
-
-    for (size_t i = 0; sees_single_objects && i < run->steps.count; i++)
+    /* A server would find these mistakes itself. */
+    for (size_t i = 0; run->judge == CONFIG_OFFLINE && i < run->steps.count; i++)
         if (run->steps.items[i]->change == CONFIG_CREATE)
             creation_guard(run, run->steps.items[i]);
     for (enum config_kind_id kind = 0; kind < CONFIG_KINDS; kind++)

@@ -1,61 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds out whether the planned changes would be accepted, without writing anything. The "judge" is the way
- * of asking: a plan that the server tries as a whole, a dry run for each object, or the offline checks of
- * `validate`.
+ * of asking: a plan that the server tries as a whole, or the offline checks of `validate`.
  *
  * Each object gets the answer as its `verdict`, with an HTTP status. plan.c reads those verdicts. */
 #include <string.h>
 
 #include "pantera/api/offline.h"
-#include "pantera/base/text.h"
 #include "src/cli/config/config.h"
 
-enum { OPTIONAL_ASSUMPTIONS_BYTES = 6000 }; /* proxies limit a header to 8 KiB */
-
 /* --- one object at a time --- */
-
-/* The header that names what earlier steps will have created, or NULL. */
-static const char *assumptions_header(struct config_run *run, const struct config_item *o)
-{
-    struct strbuf header = strbuf_in(run->arena);
-
-    for (const struct config_target *t = config_targets(run, o, o->wanted); t->object; t++) {
-        const struct config_item *other = t->object;
-        if (other->listed || !other->file ||
-            (t->link->optional && header.length > OPTIONAL_ASSUMPTIONS_BYTES))
-            continue;
-        const char *name = other->kind == CONFIG_OWN_STORAGE ? path_file_name(other->name) : other->name;
-        const char *type = other->kind == CONFIG_REPOSITORY ? json_get_text(other->wanted, "type") : NULL;
-        if (!type || *type)
-            cli_assume(&header, config_kinds[t->link->to].name, name, type);
-    }
-    return header.length ? header.text : NULL;
-}
-
-static struct config_answer dry_run(struct config_run *run, const struct config_item *o, json_t *value)
-{
-    struct cli_request request = config_request(run, o, value, true);
-
-    /* The storage of a repository that does not exist yet has no address. Global storages have the same
-     * rules. */
-    if (o->kind == CONFIG_OWN_STORAGE &&
-        !config_find_or_add(run, CONFIG_REPOSITORY, config_owner_name(run, o))->listed)
-        request.path =
-            cli_path(run->cli, "storages", text_replace(run->arena, o->name, "/", " of "), "?dry_run=true");
-    request.headers[1] = assumptions_header(run, o);
-    return config_send(run, request, config_body(run, o, value));
-}
-
-static struct config_answer dry_run_verdict(struct config_run *run, const struct config_item *o)
-{
-    struct config_answer answer = dry_run(run, o, o->wanted);
-    bool is_storage = o->kind == CONFIG_STORAGE || o->kind == CONFIG_OWN_STORAGE;
-
-    /* Earlier steps may free a storage; guards.c finds the repositories that would still use it. */
-    if (o->change == CONFIG_DELETE && is_storage && answer.status == 409)
-        answer.status = 200;
-    return answer;
-}
 
 static struct config_answer offline_verdict(struct config_run *run, const struct config_item *o)
 {
@@ -82,11 +35,7 @@ void config_judge_choose(struct config_run *run, bool accepts_preview)
 {
     struct config_answer answer = plan_send(run, json_in(run->arena, json_array()), accepts_preview);
 
-    if (answer.status == 404 || answer.status == 409) {
-        run->judge = CONFIG_DRY_RUNS;
-        cli_say("note: clusters running version 0.4.0 validate each object separately, so `apply` can still "
-                "fail if objects conflict with each other");
-    } else if (answer.status != 200) {
+    if (answer.status != 200) {
         config_request_failed(run, "/config/plan", answer);
     } else if (json_flag_at(answer.body, "preview")) {
         run->judge = CONFIG_PREVIEW;
@@ -120,7 +69,9 @@ static void receiver_check(struct config_run *run, struct config_item *o)
 
     if (!url || json_equal(url, json_object_get(o->current, "url")))
         return;
-    struct config_answer answer = dry_run(run, o, json_in(run->arena, json_pack("{s:O}", "url", url)));
+    json_t *receiver = json_in(run->arena, json_pack("{s:O}", "url", url));
+    struct config_answer answer =
+        config_send(run, config_request(run, o, receiver, true), config_body(run, o, receiver));
     if (answer.status == 200)
         o->verdict.warnings = answer.warnings;
     else
@@ -176,12 +127,12 @@ static struct config_items plan_evaluate(struct config_run *run, struct config_i
 
 struct config_items config_judge(struct config_run *run, struct config_items objects)
 {
-    if (run->judge == CONFIG_PLAN || run->judge == CONFIG_PREVIEW)
+    if (run->judge != CONFIG_OFFLINE)
         return plan_evaluate(run, objects);
     for (size_t i = 0; i < objects.count; i++) {
         struct config_item *o = objects.items[i];
         if (o->verdict.status != 200 && !o->is_given_up)
-            o->verdict = run->judge == CONFIG_OFFLINE ? offline_verdict(run, o) : dry_run_verdict(run, o);
+            o->verdict = offline_verdict(run, o);
     }
     return (struct config_items){ 0 };
 }

@@ -11,15 +11,10 @@
 
 #include "src/cli/config/config.h"
 
-bool config_may_release(const struct config_run *run)
+bool config_may_mark(const struct config_run *run)
 {
     return run->judge == CONFIG_PREVIEW ||
            texts_have(json_get_nested(run->caller, "permissions.api_admin_permissions"), "admin");
-}
-
-bool config_may_mark(const struct config_run *run)
-{
-    return run->judge != CONFIG_DRY_RUNS && config_may_release(run);
 }
 
 /* "" for an object without a mark. */
@@ -44,7 +39,7 @@ const char *config_next_source(struct config_run *run, const struct config_item 
 enum config_change config_mark_change(struct config_run *run, const struct config_item *o)
 {
     if (!o->file)
-        return config_may_release(run) ? CONFIG_RELEASE : CONFIG_NONE;
+        return config_may_mark(run) ? CONFIG_RELEASE : CONFIG_NONE;
     if (strcmp(config_next_source(run, o), run->source) != 0)
         return CONFIG_NONE;
     if (config_kinds[o->kind].immutable && !config_may_mark(run))
@@ -69,8 +64,7 @@ static void options_check(struct config_run *run)
                              "NAME. Objects from these files currently use the default source name '%s'",
                              options[i], run->source));
     if (cli_option(run->cli, "adopt") && !config_may_mark(run))
-        config_mistake_at(run, NULL, 0,
-                          "--adopt requires an administrator and cluster version 0.5.0 or later");
+        config_mistake_at(run, NULL, 0, "--adopt requires an administrator");
 }
 
 static void leaver_plan(struct config_run *run, struct config_item *o)

@@ -233,7 +233,7 @@ void config_plan(struct config_run *run)
 {
     struct config_items checked = { 0 };
 
-    if (run->judge == CONFIG_PLAN || run->judge == CONFIG_DRY_RUNS)
+    if (run->judge == CONFIG_PLAN)
         run->caller = config_get(run, "/auth/me");
     config_leavers_plan(run);
     config_order(run);

@@ -12,6 +12,10 @@ void config_request_failed(struct config_run *run, const char *path, struct conf
 {
     if (run->failure)
         return;
+    if (answer.status == 404 && !cli_server_is_supported(run->cli)) {
+        run->failure = CLI_FAILED;
+        return;
+    }
     if (answer.status)
         cli_say("%s: %s (%d)", path, json_get_text(answer.body, "message"), answer.status);
     run->failure = answer.status / 100 == 2 ? CLI_FAILED : cli_exit_code(answer.status);
@@ -50,19 +54,13 @@ json_t *config_get(struct config_run *run, const char *path)
 
 /* --- marks --- */
 
-/* A server without this route would take a dry run for a real change. */
 void config_marks_load(struct config_run *run)
 {
-    struct config_answer answer = get_tolerating(run, "/config/objects", 404);
+    const json_t *page = config_get(run, "/config/objects");
     json_t *mark;
     size_t i;
 
-    if (answer.status == 404) {
-        cli_say("%s does not support dry runs; `pantera config` requires release 0.4.0 or later",
-                run->cli->url);
-        run->failure = CLI_FAILED;
-    }
-    json_array_foreach (json_object_get(answer.body, "items"), i, mark)
+    json_array_foreach (json_object_get(page, "items"), i, mark)
         json_object_set(
             run->marks,
             arena_printf(run->arena, "%s/%s", json_get_text(mark, "kind"), json_get_text(mark, "name")),

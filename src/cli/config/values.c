@@ -150,7 +150,7 @@ static json_t *scalar_read(struct config_run *run, struct config_item *o, struct
     struct why why;
 
     enum err e = config_expand(run, o, written, &text, &why);
-    bool needs_secrets = run->judge == CONFIG_PLAN || run->judge == CONFIG_DRY_RUNS;
+    bool needs_secrets = run->judge == CONFIG_PLAN;
     if (is_secret && !needs_secrets && o->kind == CONFIG_WEBHOOK && e != ERR_BAD_REQUEST)
         return NULL; /* a webhook keeps its own */
     if (is_secret && !needs_secrets && e == ERR_NOT_FOUND && !config_schema_allows(at.schema, "boolean"))

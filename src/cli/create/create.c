@@ -182,7 +182,6 @@ int cli_repo_create(struct cli *cli, int argc, char **argv)
 
     if (!repo)
         return CLI_USAGE;
-    cli->lenient = cli_option(cli, "file") || cli_option(cli, "set") || cli_option(cli, "unset");
     const json_t *stored =
         json_object_get(json_in(&cli->arena, cli_call(cli, "GET", request.path, NULL, &status)), "repo");
     if (!status)

@@ -53,7 +53,6 @@ int cli_trust_put(struct cli *cli, int argc, char **argv)
 
     if (!rule || (keys_file && !keys) || !claims_add(cli, rule, argc - 1, argv + 1))
         return CLI_USAGE;
-    cli->lenient = file || keys_file;
     json_object_update_new(
         rule, json_pack("{s:s*, s:o*, s:s*, s:o*, s:s*, s:O*}", "issuer", cli_option(cli, "issuer"),
                         "audience", cli_option_list(cli, "audience"), "service_account",

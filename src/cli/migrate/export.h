@@ -23,7 +23,6 @@ struct export_run {
     json_t *stale_indexes; /* the packages whose index the proxy could not check with its upstream */
     int64_t unchecked;     /* files that may have been taken down */
     unsigned unanswered;   /* questions in a row */
-    bool is_old_server;
 };
 
 /* One file: from `url`, or else `text`. */

@@ -44,5 +44,5 @@ const char *receipt_write(struct import *im, struct arena *a, const char *name, 
         (struct question){ .method = "PUT", .url = url, .ours = true, .more_headers = headers, .body = "" });
     if (r.status == 200 || r.status == 201)
         return NULL;
-    return r.status == 400 ? "that needs Pantera 0.8.0 or later on the server" : answer_error(a, &r);
+    return answer_error(a, &r);
 }

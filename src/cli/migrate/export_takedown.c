@@ -105,7 +105,7 @@ static bool is_removed(struct export_run *x, const char *path)
 {
     struct arena *a = &x->arena;
 
-    if (x->is_old_server || x->unanswered >= UNANSWERED_MAX) {
+    if (x->unanswered >= UNANSWERED_MAX) {
         x->unchecked++;
         return false;
     }
@@ -115,7 +115,6 @@ static bool is_removed(struct export_run *x, const char *path)
                               NULL);
     const char *state = json_get_text(answer_json(a, &r), "upstream");
     bool is_unknown = !*state || strcmp(state, "unknown") == 0;
-    x->is_old_server = r.status == 200 && !*state;
     x->unchecked += is_unknown;
     x->unanswered = is_unknown ? x->unanswered + 1 : 0;
     return strcmp(state, "removed") == 0;
@@ -173,8 +172,6 @@ void takedown_gaps_say(const struct export_run *x)
         cli_say("To export what the upstream has removed too, add --no-upstream-check.");
     if (x->unchecked && !cli_option(x->m.cli, "no-upstream-check"))
         cli_say("warning: could not check whether the upstream has removed %lld of the exported files, "
-                "because %s",
-                (long long)x->unchecked,
-                x->is_old_server ? "that needs Pantera 0.8.0 or later on the server"
-                                 : "the proxy is offline, or its upstream gave no clear response");
+                "because the proxy is offline, or its upstream gave no clear response",
+                (long long)x->unchecked);
 }

@@ -38,7 +38,7 @@ static void dry_run(struct migration *m, const char *collection, const char *nam
                               : "the server could not validate this plan entry");
 }
 
-static void repository_check_here(struct migration *m, const json_t *entry, bool has_dry_runs)
+static void repository_check_here(struct migration *m, const json_t *entry)
 {
     struct arena *a = &m->cli->arena;
     const char *name = json_get_text(entry, "name");
@@ -57,12 +57,10 @@ static void repository_check_here(struct migration *m, const json_t *entry, bool
         if (other != entry &&
             texts_have(json_get_nested(entry, "repo.members"), json_get_text(other, "name")))
             cli_assume(&assumed, "repository", json_get_text(other, "name"), entry_type(other));
-    if (has_dry_runs)
-        dry_run(m, "repositories", name, json_pack("{s:O}", "repo", json_object_get(entry, "repo")), assumed);
+    dry_run(m, "repositories", name, json_pack("{s:O}", "repo", json_object_get(entry, "repo")), assumed);
 }
 
-static void account_check_here(struct migration *m, const char *collection, const json_t *account,
-                               bool has_dry_runs)
+static void account_check_here(struct migration *m, const char *collection, const json_t *account)
 {
     const char *name = json_get_text(account, "name");
     struct strbuf assumed = strbuf_in(&m->cli->arena);
@@ -77,34 +75,29 @@ static void account_check_here(struct migration *m, const char *collection, cons
             cli_assume(&assumed, "role", json_string_value(role), NULL);
     if (found)
         difference_say(account_difference(&m->cli->arena, collection, account, found));
-    else if (has_dry_runs)
+    else
         dry_run(m, collection, name, account_body(collection, account), assumed);
 }
 
 void plan_check_here(struct migration *m)
 {
     struct arena *a = &m->cli->arena;
-    /* A server without this route would take a dry run for a real change. */
-    bool has_dry_runs = api_ask(m->cli, a, NULL, "/config/objects", NULL).status == 200;
     const char *name;
     json_t *value;
     size_t i;
 
-    if (!has_dry_runs)
-        cli_say("warning: servers older than 0.4.0 do not support dry runs, so the values are checked only "
-                "by `migrate run`");
     json_array_foreach (json_object_get(m->plan, "repositories"), i, value)
-        repository_check_here(m, value, has_dry_runs);
+        repository_check_here(m, value);
     json_object_foreach (json_object_get(m->plan, "roles"), name, value) {
         const json_t *found = here_get(m, "roles", name);
         /* Each run adds to the role anonymous, so a difference there is no news. */
         if (found && strcmp(name, "anonymous") != 0)
             difference_say(role_difference(a, name, value, found));
-        if (!found && has_dry_runs)
+        if (!found)
             dry_run(m, "roles", name, json_pack("{s:O}", "permissions", value), strbuf_in(a));
     }
     json_array_foreach (json_object_get(m->plan, "users"), i, value)
-        account_check_here(m, "users", value, has_dry_runs);
+        account_check_here(m, "users", value);
     json_array_foreach (json_object_get(m->plan, "service_accounts"), i, value)
-        account_check_here(m, "service-accounts", value, has_dry_runs);
+        account_check_here(m, "service-accounts", value);
 }

@@ -109,10 +109,6 @@ static void twin_verify(struct comparison *c, struct arena *a, const json_t *fil
         verify_skips(c->m, "downloads of packages whose URL differs from their storage path", 1);
     else if (status < 200 || status >= 400)
         verify_differs(c->m, "%s/%s: stored here, but clients get HTTP %d", c->repo, path, status);
-    if (!json_object_get(twin, "properties")) {
-        verify_skips(c->m, "content types and properties (requires server version 0.4.0 or later)", 1);
-        return;
-    }
     if (entry_is(c->entry, "file") && *type && strcmp(type, json_get_text(twin, "content_type")) != 0)
         verify_differs(c->m, "%s/%s: another content type here", c->repo, path);
     properties_verify(c, path, json_object_get(file, "properties"), json_object_get(twin, "properties"));

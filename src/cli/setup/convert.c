@@ -148,7 +148,7 @@ static bool file_convert(struct conversion *c, struct arena *a, const char *path
                 "%s still points to %.100s, in a form that this command cannot convert. Edit it manually.",
                 path, destination);
         else
-            setup_lock_warn(a, path, destination, note);
+            setup_lock_warn(path, destination, note);
     }
     return is_complete || !is_convertible(notes);
 }

@@ -33,7 +33,7 @@ const char *setup_lock_read(struct arena *a, const char *path); /* NULL: it cann
 /* The words for the other registry that the text leads to, or NULL if it leads only to `own_site`. */
 const char *setup_lock_destination(struct arena *a, const char *text, const json_t *note,
                                    const char *own_site);
-void setup_lock_warn(struct arena *a, const char *path, const char *destination, const json_t *note);
+void setup_lock_warn(const char *path, const char *destination, const json_t *note);
 void setup_locks_warn(struct arena *a, const json_t *notes, const char *own_site); /* all of the above */
 
 /* --- journal.c --- */

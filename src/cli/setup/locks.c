@@ -132,13 +132,9 @@ const char *setup_lock_destination(struct arena *a, const char *text, const json
     return destination;
 }
 
-void setup_lock_warn(struct arena *a, const char *path, const char *destination, const json_t *note)
+void setup_lock_warn(const char *path, const char *destination, const json_t *note)
 {
-    /* Older servers have FILE in their commands. The project has chosen the file's name, so it is quoted. */
-    const char *argument = arena_printf(a, " './%s'", text_replace(a, path, "'", "'\\''"));
-
-    cli_say_tamed("warning: %s points to %.100s. %s", path, destination,
-                  text_replace(a, json_get_text(note, "text"), " FILE", argument));
+    cli_say_tamed("warning: %s points to %.100s. %s", path, destination, json_get_text(note, "text"));
 }
 
 static bool is_folder(const char *path)
@@ -208,7 +204,7 @@ void setup_locks_warn(struct arena *a, const json_t *notes, const char *own_site
         json_array_foreach (own_notes, i, note) {
             const char *destination = text ? setup_lock_destination(a, text, note, own_site) : NULL;
             if (destination)
-                setup_lock_warn(a, path, destination, note);
+                setup_lock_warn(path, destination, note);
         }
     }
 }

@@ -257,8 +257,7 @@ static void scim_evaluate(struct status_run *run)
     if (response && !uses_scim)
         status_note(run, STATUS_OK, "No provider uses SCIM");
     else if (response && !problems)
-        status_note(run, STATUS_UNKNOWN,
-                    "Not checked: this needs permission to read users, and a 0.8.0 server");
+        status_note(run, STATUS_UNKNOWN, "Not checked: this needs permission to read users");
     json_array_foreach (problems, i, item) {
         const char *message = json_get_text(item, "message");
         enum status_state state = field_is(item, "severity", "failing") ? STATUS_FAILING : STATUS_WARNING;

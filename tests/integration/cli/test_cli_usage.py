@@ -11,7 +11,7 @@ import threading
 
 import pytest
 
-from command_line import FAILED, TABLE, USAGE, Cli
+from command_line import FAILED, NOT_FOUND, TABLE, USAGE, Cli
 from pantera import ROOT, binary
 
 ADVISORY = {"id": "MAL-1", "affected": [{"package": {"ecosystem": "npm", "name": "a"}, "versions": ["1.0"]}]}
@@ -277,13 +277,25 @@ def test_a_name_cannot_lead_to_another_object(cli, stub):
     for line in ("file delete . x", "service revoke ci ..", "role delete default/", "package delete a .. 1"):
         cli(*line.split(), code=FAILED)
     paths = {path.split("=")[0] for _, path, _ in stub.requests}
-    assert paths == {"/api/v1/auth/token", "/api/v1/deletions?request_id"}  # It asks what it has deleted.
+    # It asks only for the server's version, and for what it has deleted.
+    assert paths == {"/api/v1/auth/token", "/api/v1/openapi.json", "/api/v1/deletions?request_id"}
 
 
-def test_an_old_server_gets_no_dry_run(cli, stub):
-    stub.missing.append("/api/v1/config/objects")
-    cli("repo", "delete", "libs", "--dry-run", code=FAILED)
-    assert "too old" in cli.err and "DELETE" not in [method for method, _, _ in stub.requests]
+@pytest.mark.parametrize("line", ["repo delete libs", "storage put a type=fs", "block add npm:a --reason x"])
+def test_an_old_server_gets_no_dry_run(cli, stub, line):
+    stub.fields = {"info": {"version": "0.3.0"}}
+    cli(*line.split(), "--dry-run", code=FAILED)
+    assert "runs Pantera 0.3.0" in cli.err
+    assert not [path for _, path, _ in stub.requests if "dry_run" in path]
+
+
+def test_only_a_rejected_request_asks_for_the_version(cli, stub):
+    stub.fields = {"info": {"version": "0.7.0"}, "message": "not found"}
+    stub.missing.append("/api/v1/users/gone")
+    cli("user", "show", "bob")
+    assert "/api/v1/openapi.json" not in [path for _, path, _ in stub.requests]
+    cli("user", "show", "gone", code=NOT_FOUND)
+    assert "runs Pantera 0.7.0, but this command line needs 0.8.0 or later" in cli.err
 
 
 def last_write_headers(stub):
@@ -300,7 +312,7 @@ def test_headers_and_warnings(cli, stub):
     assert last_write_headers(stub)["If-Match"] == '"7"'
     for line in ("role put a", "trust put a", "storage put a", "repo create a file"):
         cli(*line.split(), "-f", "-", stdin='{"comment": "mine"}')
-        assert "Prefer" not in last_write_headers(stub)
+        assert last_write_headers(stub)["Prefer"] == "handling=strict"
 
 
 @pytest.mark.parametrize("line", ["--version", "help --json", "repo get a --json", "user delete a --json"])

@@ -166,12 +166,12 @@ def test_a_server_without_dry_runs_is_left_alone(make_node, tmp_path, between):
     run_release(node, "0.3.0")
     site = ConfigSite(node.start(), tmp_path / "home", between)
     site.diff("repositories: {a: {type: file}}", code=FAILED)
-    assert "0.4.0" in site.err
+    assert "runs Pantera 0.3.0" in site.err
     entry = {"from": "a", "name": "a", "copy": False, "repo": {"type": "file", "storage": "default"}}
     plan = {"source": {"kind": "nexus", "url": between.url}, "repositories": [entry]}
     (site.home / "migration.json").write_text(json.dumps(plan))
-    site.cli("migrate", "plan", env=site.env)
-    assert "do not support dry runs" in site.cli.err
+    site.cli("migrate", "plan", env=site.env, code=USAGE)
+    assert "runs Pantera 0.3.0" in site.cli.err
     assert site.admin.api("GET", "/repositories/a").status == 404
 
 

@@ -22,10 +22,10 @@ from config_site import (
     site,
 )
 
-from command_line import OK, UNAVAILABLE, USAGE, Cli
+from command_line import OK, USAGE, Cli
 from job_issuer import Issuer, trust_rule
 from pantera import binary
-from upgrades import RELEASES, replace, run_release
+from upgrades import PREVIOUS, replace, run_previous
 
 __all__ = ["between", "full", "new_site", "site"]
 
@@ -344,28 +344,25 @@ def test_a_job_needs_both_the_rule_and_the_role(site):
         assert status("GET", "/files/a", ["admin"], **reading) == 404
 
 
-# --- release 0.4.0 ---
+# --- the previous release ---
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("old", ["server", "cluster version", "command line"])
-def test_with_release_0_4(make_node, tmp_path, between, old):
+def test_with_the_previous_release(make_node, tmp_path, between, old):
     node = make_node({"http_client": {"allow_upstreams": ["127.0.0.0/8"]}}, start=False)
     if old != "command line":
-        run_release(node, "0.4.0")
+        run_previous(node)
     node.start()
     if old == "cluster version":
         replace(node, binary(), hold=True)
     site = ConfigSite(node, tmp_path / "home", between)
     if old == "command line":
         os.remove(site.cli.program)
-        os.symlink(next(r for r in RELEASES if r.version == "0.4.0").program, site.cli.program)
+        os.symlink(PREVIOUS.program, site.cli.program)
     before = site.export()
     site.apply(EVERY_KIND)
     site.diff(EVERY_KIND, "--prune")
     site.refused(MISTAKES)
-    if old == "cluster version":
-        site.apply(EVERY_KIND.replace("lifetime: 20m", "read_configuration: true"), code=UNAVAILABLE)
-        assert "needs cluster version 0.5.0" in site.err
     site.apply("source: everything\nroles: {}", "--prune")
     assert site.export() == before

@@ -223,7 +223,8 @@ def check_plan(plan):
     assert plan["roles"]["nexus-team"] == {"files/team/**": ["read", "write"]}
     assert "anonymous" not in plan["roles"]
     entries = {entry["name"]: entry for entry in plan["repositories"]}
-    assert entries["snapshots"]["repo"]["retention"] == [{"match": "*-SNAPSHOT/*", "older_than": "30d"}]
+    assert entries["snapshots"]["repo"]["retention"] == [
+        {"match": "*-SNAPSHOT/*", "older_than": "30d", "include_imported": True}]
     assert entries["files"]["files"] + entries["releases"]["files"] == FILES
     left = {note["what"] for note in plan["not_carried"]}
     assert {"content selector odd", "role team", "role developer", "user admin"} <= left

@@ -249,7 +249,7 @@ def test_a_group_keeps_its_own_files_and_folders(bench):
     assert not bench.asked("ours")
 
 
-def test_a_proxy_from_0_5_0_behaves_as_before_even_after_it_is_saved_again(make_node):
+def test_a_proxy_from_0_5_0_gets_keys_for_its_old_behaviour(make_node):
     node = make_node(start=False)
     run_release(node, "0.5.0")
     with contextlib.closing(Upstream()) as up:
