@@ -1,13 +1,17 @@
 -- Until the migration, exceptions stay in the three tables that 0.8.0 reads and writes.
 DROP TABLE temp.exception;
+-- SQLite uses the tables' indexes only if each column has the same type and collation in all three parts.
 CREATE TEMP VIEW exception (repo_id, subject, version, kind, id, reason, until_ms, created_ms, created_by) AS
-    SELECT repo_id, key, version, 'version', 0, reason, ifnull(until_ms, 0), decided_ms, decided_by
+    SELECT repo_id, key, version, 'version', CAST(0 AS INTEGER), reason, CAST(ifnull(until_ms, 0) AS INTEGER),
+           decided_ms, decided_by
     FROM cooldown_decision
     UNION ALL
     SELECT repo_id, package, version, 'package', id, reason, until_ms, created_ms, created_by
     FROM cooldown_exemption
     UNION ALL
-    SELECT repo_id, advisory, '*', 'advisory', id, reason, until_ms, created_ms, created_by FROM waiver;
+    SELECT repo_id, advisory COLLATE BINARY, CAST('*' AS TEXT), 'advisory', id, reason, until_ms, created_ms,
+           created_by
+    FROM waiver;
 
 CREATE TEMP TRIGGER exception_insert INSTEAD OF INSERT ON exception BEGIN
     INSERT INTO cooldown_decision (repo_id, key, version, decision, reason, until_ms, decided_ms, decided_by)

@@ -107,7 +107,7 @@ def offered_options(site):
 def run_commands(site, mock_url):
     def run(line):
         if site.is_todays or site.release.at_least("0.8.0"):
-            line = re.sub("|".join(RENAMED), lambda found: RENAMED[found[0]], line)
+            line = re.sub(rf"({'|'.join(RENAMED)})\b", lambda found: RENAMED[found[0]], line)
         return site.cli(line.replace("MOCK", mock_url).replace("TOKEN", site.kept.get("traced token", "")))
 
     return {f"pantera {line} --json (#{number})": run(f"{line} --json")

@@ -6,7 +6,7 @@ import re
 from urllib.parse import quote
 
 from compat_accounts import add_second_factor
-from compat_exceptions import tour_former_routes
+from compat_exceptions import tour as tour_exceptions
 from pantera import PASSWORD
 
 OTHER_PASSWORD = "Another-Pass-2!"
@@ -133,8 +133,7 @@ def tour_repositories(site, mock_url):
     site.put_repository("brief", "file-proxy", remotes=[{"url": mock_url}])
     admin.must("DELETE", f"{repo}/cache")
     admin.must("DELETE", repo)
-    if not site.is_todays:
-        tour_former_routes(site)
+    tour_exceptions(site)
 
 
 def tour_errors(site):

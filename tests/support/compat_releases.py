@@ -117,7 +117,7 @@ ACCEPTED = [
     Accepted("0.7.0", r"^pantera (cooldown (un)?(release|exempt)|advisory (un)?waive|exemption|waiver)"
              r".* is gone", "pantera exception remove"),
     Accepted("0.7.0", r"^pantera (repo|package) move\b.* is gone", "pantera repo rename"),
-    Accepted("0.7.0", r"^pantera (.* --(days|repository|resource_type|q|sort_dir)|audit --(from|to))"
+    Accepted("0.7.0", r"^pantera (.* --(days|repository|resource_type|q|sort_dir)|audit.* --(from|to))"
              r"( VALUE)? is gone", "--sort-dir"),
 ]
 

@@ -17,10 +17,9 @@ enum { PACKAGES_MAX = 1000, ADVISORIES_MAX = 5000, VERSION_MAX = 255, REASON_MAX
 
 /* --- reading --- */
 
-#define COLUMNS                                                                                              \
-    "kind, e.id, repo_id, r.name, subject, version, reason, e.created_by, e.created_ms, until_ms, r.type"
 #define SELECT_WHERE(condition)                                                                              \
-    "SELECT " COLUMNS " FROM exception e LEFT JOIN repository r ON r.id = repo_id "                          \
+    "SELECT kind, e.id, repo_id, r.name, subject, version, reason, e.created_by, e.created_ms, until_ms, "   \
+    "r.type FROM exception e LEFT JOIN repository r ON r.id = repo_id "                                      \
     "WHERE (repo_id = 0 OR r.id NOT NULL) AND " condition
 
 static struct exceptions exceptions_read(struct sql *q, struct arena *a)
@@ -59,11 +58,10 @@ struct exceptions exceptions_of_packages(struct meta_reader *r, struct arena *a,
 
 struct exceptions exceptions_of_key(struct meta_reader *r, struct arena *a, const char *key)
 {
-    return exceptions_read(sql_query(r,
-                                     "SELECT " COLUMNS " FROM repository r CROSS JOIN exception e "
-                                     "WHERE kind = 'version' AND repo_id = r.id AND subject = ?",
-                                     key),
-                           a);
+    struct sql *q = sql_query(
+        r, SELECT_WHERE("kind = 'version' AND repo_id IN (SELECT id FROM repository) AND subject = ?"), key);
+
+    return exceptions_read(q, a);
 }
 
 struct exceptions exceptions_of_versions(struct meta_reader *r, struct arena *a, int64_t repo_id,
