@@ -6,7 +6,7 @@ import time
 
 from load import beside, say, used, wrk
 from upgrade import start_filled
-from upgrades import HOLD_VARIABLE, run_release
+from upgrades import HOLD_VARIABLE, run_previous
 from writes import direct_cluster, role_script
 
 ARTIFACTS = 20_000  # enough rows that a round outlasts a run
@@ -17,7 +17,7 @@ SAMPLES, SAMPLE_SECONDS = 7, 10
 def filled_cluster(name, held):
     cluster = direct_cluster(name)
     if held:
-        run_release(cluster.nodes[0], "0.3.0")
+        run_previous(cluster.nodes[0])
         for node in cluster.nodes:
             node.env[HOLD_VARIABLE] = "true"
     try:

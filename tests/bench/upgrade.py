@@ -39,7 +39,8 @@ def join_others(cluster):
 
 def rewritten_rows(node):
     with contextlib.closing(sqlite3.connect(os.path.join(node.data, "replica.db"))) as db:
-        return db.execute("SELECT count(*) FROM artifact WHERE owner = 'bench' AND visits = 1").fetchone()[0]
+        return db.execute("SELECT count(*) FROM artifact JOIN visit USING (repo_id, path) "
+                          "WHERE owner = 'bench'").fetchone()[0]
 
 
 def finalize(admin, nodes):

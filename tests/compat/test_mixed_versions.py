@@ -7,12 +7,9 @@ import sqlite3
 
 import pytest
 
-from backups import back_up, folder_storage, keys, run_retention, wait_job
+from backups import back_up, folder_storage, wait_job
 from command_line import FAILED, NOT_FOUND, USAGE, Cli
-from compat_releases import RELEASES
-from fake_clock import backdate
 from membership import members
-from oci import make_repo, manifest, push_blob, push_manifest, sha
 from pantera import ROOT, figure, figure_of, wait_until
 from upgrades import (
     HOLD_VARIABLE,
@@ -22,7 +19,6 @@ from upgrades import (
     make_leader,
     replace,
     run_previous,
-    run_release,
     wait_state,
 )
 
@@ -130,30 +126,6 @@ def fixture_held_node(make_node):
     return node
 
 
-@pytest.mark.long
-def test_a_release_without_holds_is_told_to_use_the_variable(make_node):
-    node = make_node(start=False)
-    run_release(node, "0.3.0")
-    cli = cli_at(node.start())
-    cli("cluster", "upgrade", "hold", code=NOT_FOUND)
-    assert HOLD_VARIABLE in cli.err
-
-
-@pytest.mark.long
-def test_webhooks_work_before_and_after_they_get_a_format(make_node):
-    held_node = make_node(start=False)
-    run_release(held_node, "0.3.0")
-    replace(held_node.start(), TODAY, hold=True)
-    admin, hook = held_node.admin(), {"url": f"http://127.0.0.1:{held_node.port}", "enabled": False}
-    admin.must("PUT", "/webhooks/chat", hook | {"format": "standard"})
-    tag = admin.api("GET", "/webhooks/chat").headers["ETag"]
-    assert admin.api("PUT", "/webhooks/chat", hook | {"format": "slack"}).status >= 400
-    cli_at(held_node)("cluster", "upgrade", "finalize")
-    assert admin.api("GET", "/webhooks/chat").headers["ETag"] == tag
-    admin.must("PUT", "/webhooks/chat", hook | {"format": "slack"})
-    assert admin.must("GET", "/webhooks/chat")["format"] == "slack"
-
-
 def test_a_single_node_there_and_back(held_node):
     admin = held_node.admin()
     admin.put("/files/new", b"new")
@@ -208,46 +180,6 @@ def test_a_newer_backup_does_not_end_a_hold(held_node, make_node, tmp_path):
     assert settled_schema(admin) == PREVIOUS.schema
 
 
-@pytest.mark.long
-def test_an_upgrade_that_skips_a_release(make_cluster):
-    (release,) = [release for release in RELEASES if release.version == "0.2.0"]
-    first, second, last = nodes = make_cluster(prepare=lambda n: setattr(n, "program", release.program)).nodes
-    for node in nodes:
-        replace(node, TODAY, hold=True)
-    admin = first.admin()
-    admin.put("/files/held", b"held")
-    assert wait_state(admin, "held")["version"] == release.version
-    replace(last, release.program)
-    assert last.admin().get("/files/held").body == b"held"
-
-    # The old member keeps only four keys.
-    make_leader(admin, first)
-    for _ in range(3):
-        admin.must("POST", "/cluster/rotate-key")
-    refused = admin.api("POST", "/cluster/rotate-key")
-    assert refused.status == 409 and f"node {last.id} runs an old version".encode() in refused.body
-
-    replace(last, TODAY)
-    wait_state(admin.at(second), "held")
-    assert cli_at(second).json("cluster", "upgrade", "finalize")["schema"] == SCHEMA
-    admin.must("POST", "/cluster/rotate-key")
-    assert [len(keys(node)) for node in nodes] == [5, 5, 5]
-
-
-@pytest.mark.long
-@pytest.mark.parametrize("leader", [RELEASES[2], PREVIOUS], ids=str)
-def test_a_hold_binds_an_older_leader(make_cluster, leader):
-    """Even one of 0.3.0, which knows no holds."""
-    (release,) = [release for release in RELEASES if release.version == "0.2.0"]
-    first, *others = make_cluster(prepare=lambda n: setattr(n, "program", release.program)).nodes
-    replace(first, leader.program)
-    admin = first.admin()
-    make_leader(admin, first)
-    for node in others:
-        replace(node, TODAY, hold=True)
-    assert settled_schema(admin) == release.schema
-
-
 def migrated(rows):
     """The tables of 0.2.0 with these rows, after the migration that mends the leftovers of 0.1.0."""
     db = sqlite3.connect(":memory:")
@@ -286,33 +218,3 @@ def test_a_stale_mapping_does_not_grant_the_new_role(mapped, holders, updated_ms
     db = migrated([("auth_provider", provider), ("role", role),
                    *(("user_role", {"user": user, "role": "developer"}) for user in holders)])
     assert db.execute("SELECT enabled FROM role").fetchall() == [(enabled,)]
-
-
-def test_retention_frees_layers_only_after_the_upgrade(make_node):
-    """A node of 0.4.0 does not note that a push has found a layer."""
-    held_node = make_node(start=False)
-    run_release(held_node, "0.4.0")
-    replace(held_node.start(), TODAY, hold=True)
-    admin, layer = held_node.admin(), b"layer"
-    make_repo(admin, "images")
-    push_blob(admin, "images/app", layer)
-    config = {"mediaType": "application/octet-stream", "digest": sha(layer), "size": len(layer)}
-    push_manifest(admin, "images/app", manifest(config, []), "1.0")
-    backdate(held_node, 10)
-    admin = held_node.admin()
-    make_repo(admin, "images", retention=[{"older_than": "5d"}])
-
-    def preview():
-        return admin.must("GET", "/repositories/images/retention")
-
-    def run():
-        return run_retention(admin, [held_node])["progress"]
-
-    wait_until("the cluster's time", lambda: preview()["items"])
-    assert [item["files"] for item in preview()["items"]] == [1]
-    assert "manifests and layers are kept" in preview()["warnings"][0]
-    assert not run().get("parts")
-    admin.must("POST", "/cluster/upgrade/finalize")
-    wait_until("the new version", lambda: settled_schema(admin) == SCHEMA)
-    assert preview()["warnings"] == []
-    assert run()["parts"] == 2

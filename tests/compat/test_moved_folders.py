@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Data folders of 0.7.0, which do not know where they were, and new addresses in a mixed cluster."""
+"""Data folders of 0.7.0, which do not know where they were."""
 import os
 import shutil
 
 import pytest
 
 from backups import put_storage
-from moves import assert_served, change_address, contents, copy, folder, objects_in, path_of, upload
-from upgrades import TODAY, replace, run_release, wait_state
+from moves import assert_served, contents, copy, folder, objects_in, path_of, upload
+from upgrades import TODAY, replace, run_release
 
 
 @pytest.fixture(name="node")
@@ -24,7 +24,7 @@ def move(node, how, target):
 
 
 @pytest.mark.parametrize("how", [copy, os.rename])
-@pytest.mark.parametrize("history", ["upgraded first", "in one step", "on hold", "written since"])
+@pytest.mark.parametrize("history", ["upgraded first", "in one step", "written since"])
 def test_the_files_follow(node, tmp_path, how, history):
     admin, new, names = node.admin(), tmp_path / "new", ["before"]
     upload(admin, "before")
@@ -38,7 +38,7 @@ def test_the_files_follow(node, tmp_path, how, history):
         assert node.stop() == 0 and b"since" in objects_in(f"{node.data}/blobs")
     original = contents(node.data)
 
-    replace(node, TODAY, hold=history == "on hold")
+    replace(node, TODAY)
     admin = node.admin()
     upload(admin, "after")
     assert (path_of(admin), path_of(admin, "empty")) == (f"{new}/blobs", f"{new}/empty")
@@ -46,10 +46,6 @@ def test_the_files_follow(node, tmp_path, how, history):
     shutil.rmtree(node.data, ignore_errors=True)
     assert_served(admin, *names, "after")
     assert node.errors() == []
-    if history == "on hold":
-        node.stop()
-        run_release(node, "0.7.0")
-        assert_served(node.start().admin(), *names, "after")
 
 
 def test_an_empty_folder_follows(node, tmp_path):
@@ -67,20 +63,3 @@ def test_a_folder_elsewhere_stays_although_it_is_called_blobs(make_node, tmp_pat
     del node.config["storage"]
     replace(node, TODAY)
     assert path_of(node.admin()) == f"{tmp_path}/disk/blobs"
-
-
-def test_a_new_address_waits_for_the_upgrade(make_cluster, tmp_path):
-    cluster = make_cluster(prepare=lambda node: run_release(node, "0.7.0"))
-    replace(cluster.node(1), TODAY)
-    admin, new = cluster.node(1).admin(), folder(tmp_path / "new", shared=True)
-    for name in ("one", "two"):
-        put_storage(admin, "empty", folder(tmp_path / name, shared=True))
-    upload(admin, "a")
-    copy(cluster.blobs, tmp_path / "new")
-    answer = admin.api("PUT", "/storages/default", new)
-    assert answer.status == 503 and b"0.8.0" in answer.body, answer
-    for node in cluster.nodes[1:]:
-        replace(node, TODAY)
-    wait_state(admin, "done")
-    change_address(admin, new)
-    assert_served(admin, "a")

@@ -73,8 +73,7 @@ def test_a_rewrite_visits_each_row_once_in_spite_of_a_crash_and_a_cancel(cluster
     for node in cluster.nodes:
         node.stop()
         with replica_of(node) as db:
-            visits = db.execute("SELECT visits, count(*) FROM artifact GROUP BY 1").fetchall()
-        assert visits == [(1, COPIES + 1)]
+            assert db.execute("SELECT count(*) FROM visit").fetchall() == [(COPIES + 1,)]
 
 
 @pytest.mark.long

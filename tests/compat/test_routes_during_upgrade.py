@@ -1,16 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Today's program serves requests while its replica has the schema of the last release. A statement that
-names a newer table or column would end the process."""
+"""Today's program serves requests while its replica has the schema of the previous release. A statement
+that no stand-in covers would end the process."""
 from concurrent.futures import ThreadPoolExecutor, wait
-from contextlib import closing
 
 from route_examples import API, RouteObjects, request_of
 from route_fixture import ROUTES, route_server, tidy_up
-from upgrades import PREVIOUS, TODAY, make_leader, replace, run_previous, wait_state
-from upstream import Upstream
+from upgrades import PREVIOUS, TODAY, replace, run_previous, wait_state
 
-# The first would end the hold. The examples of the others need a recorded deletion, which cannot exist yet.
-NOT_CALLED = (f"{API}/cluster/upgrade/finalize", f"{API}/deletions")
+ENDS_THE_HOLD = f"{API}/cluster/upgrade/finalize"
 
 
 def start_held(node):
@@ -21,7 +18,7 @@ def start_held(node):
 def test_no_route_needs_the_new_schema(tmp_path):
     with route_server(tmp_path, start_held) as server:
         node = server.node
-        for route in (route for route in ROUTES if not route.pattern.startswith(NOT_CALLED)):
+        for route in (route for route in ROUTES if route.pattern != ENDS_THE_HOLD):
             given, first = RouteObjects(server, route), server.audit()[0]["seq"]
             target, body, headers = request_of(given)
             port = node.port if route.is_on_repository_port else node.api_port
@@ -29,16 +26,6 @@ def test_no_route_needs_the_new_schema(tmp_path):
             assert response.status != 500, (route, response.body)
             tidy_up(given, server.audit(first))
         assert server.admin.must("GET", f"{API}/cluster")["schema"] == PREVIOUS.schema
-
-
-def test_the_list_of_deletions_tells_when_recording_begins(make_node):
-    node = make_node(start=False)
-    start_held(node)
-    admin = node.admin()
-    assert admin.must("GET", "/deletions")["recording"] is False
-    admin.must("POST", "/cluster/upgrade/finalize")
-    wait_state(admin, "done")
-    assert admin.must("GET", "/deletions")["recording"] is True
 
 
 def test_a_migration_ends_the_plans_that_are_running(make_node):
@@ -58,19 +45,3 @@ def test_a_migration_ends_the_plans_that_are_running(make_node):
     # On a busy machine, the plan may begin after the migration.
     assert plan.result().status == 200 or b"being upgraded" in plan.result().body, plan.result()
     assert admin.must("POST", "/config/plan", {"steps": [step]})["order"] == [0]
-
-
-def test_a_first_download_survives_a_failover_without_receipts(make_cluster):
-    """The long lease lets the request in, so that it sends its claim to the paused leader."""
-    config = {"cluster": {"lease_ms": 3000, "wait_ms": 20000}}
-    new, old, _ = make_cluster(config=config, prepare=run_previous).nodes
-    replace(new, TODAY)
-    admin = new.admin()
-    with closing(Upstream()) as upstream:
-        upstream.files["tool"] = b"tool"
-        admin.must("PUT", "/repositories/site", {"repo": {
-            "type": "file-proxy", "storage": "default", "remotes": [{"url": upstream.url}]}})
-        make_leader(admin, old)
-        admin.put("/files/settled", b"x")
-        old.pause()
-        assert admin.get("/site/tool").body == b"tool"

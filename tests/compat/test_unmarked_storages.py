@@ -121,24 +121,3 @@ def test_a_backup(old, make_node, tmp_path, keeps_storage):
     new.run(*restore, *["--keep-storages"] * keeps_storage)
     assert_succeeds(new, old, is_elsewhere=not keeps_storage)
     assert_collects(new, old.store if keeps_storage else tmp_path / "new")
-
-
-def test_the_old_command_line_shows_that_a_cluster_is_a_copy(old, make_node, tmp_path):
-    """Its manual knows no takeover, so a second restore passes over the backups that were made since."""
-    def restored(name):
-        site = Operator(make_node(EAGER | {"storage": folder(tmp_path / name)}), old.node)
-        os.remove(site.cli.program)
-        os.symlink(RELEASE.program, site.cli.program)
-        site.admin.must("PUT", "/storages/backups", folder(tmp_path / "backups"))
-        return site, site.follow("Restore", RELEASE.source(BACKUP))
-
-    old.admin.must("PUT", "/storages/backups", folder(tmp_path / "backups"))
-    old.run("backup", "create", "backups")
-    old.node.kill()
-    second, _ = restored("second")
-    second.run("login")
-    outputs = [second.follow("After a restore", RELEASE.source(BACKUP)),
-               second.run("backup", "create", "backups"), restored("third")[1]]
-    assert [output.count("a copy") for output in outputs] == [1, 1, 1]
-    second.admin.must("POST", "/backups/take-over")
-    assert "a copy" not in second.run("backup", "allow-deletions")

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What 0.7.0 has kept survives the upgrade, and the default period begins only when the upgrade is final."""
+"""What 0.7.0 has kept survives the upgrade, and later deletions get the default period."""
 from command_line import Cli
-from deletions import Deletions
 from fake_clock import Clock, skip_days
 from image_site import ImageSite, image_of
 from oci import sha
@@ -33,11 +32,8 @@ def test_the_upgrade_purges_nothing(make_node, tmp_path):
     admin.must("PATCH", "/repositories/files", {"repo": {"keep_deleted": "1h"}})  # 0.7.0 leaves the deadline.
     admin.put_repo("plain")
 
-    replace(node, TODAY, hold=True)
+    replace(node, TODAY)
     admin = node.admin()
-    delete_file(admin, "/plain/held")
-    assert (kept(admin, "plain"), Deletions(admin, "plain").all()) == ([], [])
-    admin.must("POST", "/cluster/upgrade/finalize")
     wait_state(admin, "done")
     delete_file(admin, "/plain/final")
     assert kept(admin, "plain") == ["final"]

@@ -10,7 +10,7 @@ import pytest
 from download_record import BEHIND_INGRESS, affected
 from npm_kit import api_token, publish, put_npm
 from pantera import Patient, wait_until
-from upgrades import TODAY, make_leader, replace, run_release, wait_state
+from upgrades import TODAY, replace_all, run_release, wait_state
 
 VERSIONS = [f"1.{minor}.0" for minor in range(15)]
 SLACK_SECONDS = 3  # Responses have whole seconds, and the leader corrects the times of a late report.
@@ -81,14 +81,8 @@ def test_a_download_is_found_or_inside_a_gap(make_cluster, seed):
     nodes = make_cluster(config=BEHIND_INGRESS, prepare=lambda node: run_release(node, "0.6.0")).nodes
     fleet = Fleet(nodes, seed)
     fleet.run_jobs()
-    replace(nodes[0], TODAY)
-    for leader in (nodes[2], nodes[0]):
-        make_leader(fleet.admin, leader)
-        fleet.run_jobs()
-        fleet.check()
-    for node in nodes[1:]:
-        replace(node, TODAY)
-        fleet.run_jobs()
+    replace_all(nodes, TODAY)
+    fleet.run_jobs()
     wait_state(fleet.admin, "done")
     for is_clean in (True, False, fleet.random.random() < 0.5):
         for _ in range(2):  # By the second time, the nodes know the ids of most versions.

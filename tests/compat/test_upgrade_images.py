@@ -26,15 +26,9 @@ def test_shared_and_abandoned_layers(make_node):
     wait_until("the cluster's time", lambda: site.select("SELECT 1 FROM counter WHERE name = 'settled_ms'"))
     backdate(node, 2)
 
-    replace(node, TODAY, hold=True)
-    site.client = node.admin()
-    site.delete("images/app1", shared.digest)
-    assert not site.has("images/app1", "blobs", sha(shared.blobs[1]))
-
     replace(node, TODAY)
     site.client = node.admin()
     wait_state(site.client, "done")
-    wait_until("the rewrites", lambda: not site.select("SELECT 1 FROM rewrite"))
     left_behind = sha(b"left behind").removeprefix("sha256:")
     for rules in ([{"versions": ["pr-*"], "older_than": "1d"}], []):
         site.client.must("PATCH", "/repositories/images", {"repo": {"retention": rules}})
@@ -47,7 +41,7 @@ def test_shared_and_abandoned_layers(make_node):
     run_retention(site.client, site.nodes)
     assert site.used() == len(shared.data) + sum(map(len, shared.blobs))
     site.pull("images/app0", "1")
-    for number in (0, *range(2, 30)):
+    for number in range(30):
         site.delete(f"images/app{number}", shared.digest)
     site.wait_empty()
 

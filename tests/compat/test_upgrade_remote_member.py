@@ -2,7 +2,7 @@
 """A remote member that a release has added serves during a rolling upgrade, and never gets a vote."""
 from pantera import Patient, wait_until
 from regions import keep_out_for_unstable_link
-from upgrades import TODAY, make_leader, replace, run_previous, run_release, wait_state
+from upgrades import TODAY, make_leader, replace, run_previous, wait_state
 
 
 def test_a_remote_member_stays_remote(make_cluster):
@@ -45,15 +45,3 @@ def test_the_previous_release_tells_new_members_its_status(make_cluster):
     assert (status["view"], status["node"]) == ("leader", follower.id)
     assert status["members"][-1]["problem"] == "link is unstable"
     wait_until("the reason in the log", lambda: b"reports: link is unstable" in far.log())
-
-
-def test_a_held_cluster_says_why_it_cannot_add_a_remote_member(make_cluster):
-    nodes = make_cluster(prepare=lambda node: run_release(node, "0.6.0")).nodes
-    admin = Patient(nodes[0]).login()
-    for node in nodes:
-        replace(node, TODAY, hold=True)
-    wait_state(admin, "held")
-    member = {"id": 4, "address": "127.0.0.1:1", "remote": True}
-    for node in nodes:
-        refusal = node.admin().api("POST", "/cluster/members", member)
-        assert "adding a remote member needs cluster version 0.7.0" in refusal.json()["message"]

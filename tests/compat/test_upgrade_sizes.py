@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Packages that 0.7.0 has stored get their whole sizes, and generic files are listed by their paths."""
 from image_site import ImageSite, image_of
-from pantera import wait_until
-from upgrades import TODAY, replace, run_release, wait_state
+from upgrades import TODAY, replace, run_release
 
 
 def listed(admin, repo, order="size"):
@@ -21,13 +20,9 @@ def test_stored_packages_are_counted(make_node, tmp_path):
     for path, size in files:
         images.client.put(f"/builds/{path}", b"x" * size)
 
-    replace(node, TODAY, hold=True)
+    replace(node, TODAY)
     admin = node.admin()
+    assert listed(admin, "builds") == files
     assert listed(admin, "images") == listed(admin, "images", "updated") == [("app", image_size)]
-    assert [row["size"] for row in admin.must("GET", "/dashboard/space")["packages"]] == [image_size, 1830]
-    admin.must("POST", "/cluster/upgrade/finalize")
-    wait_state(admin, "done")
-    wait_until("the count", lambda: listed(admin, "builds") == files)
-    assert listed(admin, "images") == [("app", image_size)]
     (namesakes,) = admin.must("GET", "/repositories/builds/packages/app.zip?version=")["versions"]
     assert len(namesakes["files"]) == len(files)

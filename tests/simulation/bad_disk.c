@@ -58,7 +58,7 @@ void bad_disk_strikes(void)
     char path[512];
     struct machine *m = scenario_any();
     if (!operator_all_have_all() || !operator_copies_are_confirmed() ||
-        meta_schema(m->cluster->writer.meta) < V0_4 || !replicas_are_equal(m->group))
+        meta_is_below_floor(m->cluster->writer.meta) || !replicas_are_equal(m->group))
         return;
     trace("the disk of node %d is bad", m->id);
     if (m->cluster->leader && chance(3)) {

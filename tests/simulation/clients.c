@@ -33,7 +33,6 @@ struct client {
     struct proposal proposal;
     int value;
     bool is_acknowledged;
-    bool is_repeatable; /* the node knew a schema in which the cluster repeats operations */
     /* a read */
     int name;
     uint64_t must_see; /* the run of the newest write that was acknowledged when the read began */
@@ -81,7 +80,7 @@ static void on_done(struct proposal *p)
         history.fate[c->value] = NEVER_RUN;
     else if (p->err != ERR_OUTCOME_UNKNOWN)
         violated("a write ends with %s: %s", err_name(p->err), p->why.text);
-    else if (c->is_repeatable && clock_mono_ms() < p->deadline_ms && !c->node->cluster->stopping)
+    else if (clock_mono_ms() < p->deadline_ms && !c->node->cluster->stopping)
         violated("node %d gives up the write of value %d before its deadline", c->node->id, c->value);
     c->value = NOBODY;
     at(chance(history.think_us), NULL, next_request, c);
@@ -102,7 +101,6 @@ static void write_value(void *arg)
         json_object_set_new(c->proposal.args, "background", json_true());
     if (!world.quiet && chance(8) == 0) /* so that deadlines also pass during an election */
         c->proposal.timeout_ms = (unsigned)between(1, 2000);
-    c->is_repeatable = c->node->cluster->replica.schema >= V0_8;
     if (c->node->group)
         groups_fence(c->proposal.args, c->epoch);
     cluster_propose(c->node->cluster, &c->proposal);

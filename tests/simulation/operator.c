@@ -153,7 +153,7 @@ void operator_resizes(void)
 void operator_removes_by_mistake(void)
 {
     struct machine *m = scenario_any(), *l = operator_leader();
-    if (!l || m->group || l->cluster->replica.schema < V0_2 || scenario.bad_disks)
+    if (!l || m->group || scenario.bad_disks)
         return;
     satisfied = false;
     command("cluster.remove", m->id);
@@ -259,7 +259,7 @@ void operator_holds(bool hold)
 
 void operator_goes_back(struct machine *m)
 {
-    if (held_schema && m->id <= FOUNDERS && !scenario.bad_disks) /* Old releases do not repair replicas. */
+    if (held_schema && m->id <= FOUNDERS)
         m->schema = held_schema;
 }
 

@@ -240,7 +240,6 @@ static void begin(uint64_t seed, const char *dir)
     log_divisor = chance(3) ? (unsigned)between(100, 1000) : 1;
     scenario.bad_disks = !scenario.groups && chance(3) == 0;
     scenario.timeouts_differ = !scenario.groups && chance(2);
-    /* Operations are not repeated until an upgrade has ended, so some seeds must do without one. */
     bool upgrades = !scenario.remote && !scenario.bad_disks && chance(3);
     json_object_seed(1);
     replica_disk_begin();
@@ -259,7 +258,7 @@ static void begin(uint64_t seed, const char *dir)
             m->wanted = true;
         }
         if (m->wanted && upgrades) /* a node that is added later must know the schema of that time */
-            m->schema = (int)between(V0_1, (uint64_t)m->schema);
+            m->schema = (int)between(SCHEMA_FLOOR, (uint64_t)m->schema);
         at(chance(500 * MS), NULL, start_again, m);
     }
     operator_begins();

@@ -41,6 +41,17 @@ def replace(node, program, hold=False):
     node.start()
 
 
+def replace_all(nodes, program):
+    """Stops all nodes before it starts one, as an upgrade from an older release than the previous one must."""
+    for node in nodes:
+        assert node.stop() == 0
+    for node in nodes:
+        node.program = program
+        node.start(wait=False)
+    for node in nodes:
+        node.wait_ready(60)
+
+
 def make_leader(admin, node):
     client = admin.at(node)
 

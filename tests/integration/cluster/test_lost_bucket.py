@@ -7,7 +7,6 @@ from contextlib import closing
 import pytest
 
 from command_line import Cli
-from compat_releases import RELEASES
 from pantera import Client, Patient, figure, wait_until
 from s3 import S3
 from sick_parts import NodeBucket, failures, give_own_key, has_lost_storage
@@ -205,27 +204,6 @@ def test_a_bucket_that_comes_and_goes_does_not_make_the_node_flap(cluster, bucke
             wait_for_probes(bucket, [sick], 2)
         wait_for_probes(bucket, [sick], 5)  # These were enough to end the first failure.
     assert sick.log().count(b"is serving traffic again") == 1
-
-
-@pytest.mark.long
-def test_a_node_of_0_5_0_proves_nothing(make_cluster, bucket):
-    def prepare(node):
-        give_own_key(node)
-        node.program = next(release for release in RELEASES if release.version == "0.5.0").program
-
-    cluster = make_cluster(bucket.storage(), prepare=prepare)
-    old, new, sick = cluster.nodes
-    for node in (new, sick):
-        node.stop()
-        node.program = None
-        node.start()
-    admin = admin_of(new)
-    admin.api("POST", "/cluster/transfer", {"id": new.id})
-    with bucket.fault("unreachable", sick):
-        wait_until("the status", lambda: failures(admin) == {(sick.id, "default", "unavailable")})
-        wait_for_probes(bucket, [sick], 2)
-        admin.at(old).put("/files/a", b"a")
-    assert nodes_that_stopped(cluster) == [] and not old.errors()
 
 
 @pytest.mark.long

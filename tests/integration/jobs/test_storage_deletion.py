@@ -106,15 +106,8 @@ def test_an_upgrade_brings_hidden_storages_back(make_node, tmp_path):
     leave_a_file(site, "own", "/repositories/own")
     site.admin.must("DELETE", "/repositories/own/storages/own")
 
-    replace(node, TODAY, hold=True)
-    site.sign_in()
-    leave_a_file(site, "old")
-    assert_refused(site, "old")
-    assert usage(site)["old"] == (None, None)
-    assert_dispensable_files_do_not_count(site)
-
     replace(node, TODAY)
     site.sign_in()
     wait_until("the hidden storage", lambda: usage(site).get("hidden") == (1, 5))
     assert usage(site, "/repositories/own") == {"own": (1, 5)}
-    assert set(usage(site)) == {"default", "backups", "hidden", "old"}
+    assert set(usage(site)) == {"default", "backups", "hidden"}

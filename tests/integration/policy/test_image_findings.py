@@ -21,7 +21,7 @@ from oci import make_proxy, make_repo, manifest, push_blob
 from osv_feeds import CRITICAL, osv_record, osv_zip
 from pantera import PASSWORD, USER, wait_until
 from sboms import CONFIG, attach, cyclonedx, layer_of, push_layer_image, syft_scan
-from upgrades import TODAY, replace, run_release, wait_state
+from upgrades import TODAY, replace_all, run_release, wait_state
 from webhook_receiver import Receiver
 
 
@@ -413,13 +413,8 @@ def test_the_upgrade_reads_sboms_and_cached_images_again(make_cluster):
     mirror(admin, cluster.nodes[0].port, "mirror")
     pull(admin, "mirror/images/web", "cluster", "1", amd["digest"])
     wait_until("0.4.0 has misread it", lambda: ask(admin, "go:a.example/jwt")["contained"]["total"])
-    replace(cluster.nodes[0], TODAY)
+    replace_all(cluster.nodes, TODAY)
     admin = cluster.nodes[0].admin()
-    assert ask(admin, "npm:old")["contained"]["total"] == 1
-    assert "upgrade" in gaps(admin, "apk:xz-libs")
-    assert version(admin, "images")["contents"]["known"] is False
-    for node in cluster.nodes[1:]:
-        replace(node, TODAY)
     wait_state(admin, "done")
     wait_until("it is read again", lambda: ask(admin, "apk:xz-libs")["contained"]["total"])
     assert ask(admin, "go:a.example/jwt")["contained"]["total"] == 0

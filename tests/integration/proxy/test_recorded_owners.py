@@ -8,7 +8,7 @@ from command_line import Cli
 from moving_names import EXPIRED, ImageTag
 from oci import sha
 from pantera import wait_until
-from upgrades import PREVIOUS, TODAY, replace, wait_state
+from upgrades import TODAY, replace, run_release, wait_state
 from upstream import Upstream
 
 STEM = "org/demo/lib/1.0/lib-1.0"
@@ -128,19 +128,15 @@ def test_a_version_stays_listed_when_it_moves_to_an_earlier_member(served, upstr
 
 def test_files_from_before_the_upgrade_keep_their_members(make_node, upstreams):
     node = make_node(start=False)
-    node.program = PREVIOUS.program
+    run_release(node, "0.7.0")
     group = Group(node.start().admin(), upstreams)
     group.publish("first", ".pom")
     group.publish("second", ".pom", "-extra.xml")
     assert group.supplier(".pom") == "first"
-    replace(node, TODAY, hold=True)
-    group.admin = node.admin()
-    assert [group.supplier(".pom"), group.supplier("-extra.xml")] == ["first", "second"]
     replace(node, TODAY)
     group.admin = node.admin()
-    group.admin.api("POST", "/cluster/upgrade/finalize")
     wait_state(group.admin, "done")
-    assert group.supplier("-extra.xml") == "second"
+    assert [group.supplier(".pom"), group.supplier("-extra.xml")] == ["first", "second"]
     group.wait_for_owner("second")
     assert group.supplier(".pom") == "first"
 

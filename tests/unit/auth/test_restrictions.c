@@ -274,10 +274,9 @@ static void restrictions_are_listed_and_carried(void **state)
     examples_check(meta_schema_known());
 }
 
-static void the_restored_copy_may_have_an_older_schema(void **state)
+static void the_restored_copy_may_have_the_previous_schema(void **state)
 {
-    examples_check(V0_3);
-    examples_check(V0_2);
+    examples_check(SCHEMA_FLOOR);
 }
 
 static void exceptions_are_carried_during_a_hold(void **state)
@@ -340,7 +339,7 @@ static void every_table_has_a_rule_or_a_reason(void **state)
         &others,
         "SELECT group_concat(name) FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'local_*'");
     for (size_t i = 0; i < sizeof classified / sizeof *classified; i++) {
-        assert_true(reader_has(fx.reader, classified[i]));
+        assert_true(sql_exists(fx.reader, "SELECT 1 FROM sqlite_schema WHERE name = ?", classified[i]));
         strbuf_printf(&others, " AND name <> '%s'", classified[i]);
     }
     assert_string_equal(file_query(&fx, replica_path(&fx), others.text), "");
@@ -351,7 +350,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(restrictions_are_listed_and_carried),
-        cmocka_unit_test(the_restored_copy_may_have_an_older_schema),
+        cmocka_unit_test(the_restored_copy_may_have_the_previous_schema),
         cmocka_unit_test(exceptions_are_carried_during_a_hold),
         cmocka_unit_test(the_settings_of_an_earlier_restore_are_no_restrictions),
         cmocka_unit_test(every_table_has_a_rule_or_a_reason),

@@ -226,10 +226,8 @@ static void pong(struct cluster *c, uint64_t ping_us, const struct durations *du
     buf_u64(&b, ping_us);
     for (int i = 0; i < REPORT_BYTES; i++)
         buf_u8(&b, 0);
-    if (durations) {
-        buf_u32(&b, durations->promise_ms);
-        buf_u32(&b, durations->lease_ms);
-    }
+    buf_u32(&b, durations->promise_ms);
+    buf_u32(&b, durations->lease_ms);
     assert_true(lease_pong(c, 1, b.data, b.length));
     buf_free(&b);
 }
@@ -243,8 +241,6 @@ static void a_promise_lasts_as_long_as_the_member_says(void **state)
     assert_int_equal(c->peers[0].promise_until_us, 0);
     pong(c, now, &(struct durations){ .promise_ms = 100 });
     assert_int_equal(c->peers[0].promise_until_us, now + 99000);
-    pong(c, now, NULL);
-    assert_int_equal(c->peers[0].promise_until_us, now + 495000);
     c->ping_at_us = UINT64_MAX;
     pong(c, now, &(struct durations){ .promise_ms = 60000 });
     assert_int_equal(c->ping_at_us, now + 29700000);

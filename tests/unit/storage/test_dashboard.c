@@ -123,28 +123,18 @@ static void nonsense_is_refused(void **state)
     assert_int_equal(flush(1, "a", json_pack("[[i,i,i,i,i]]", 1, -2, 0, 0, 0)), ERR_BAD_REQUEST);
 }
 
-/* A replica of before, with artifacts: the migration counts them; until it comes, puts are not refused. */
 static void the_migration_counts_what_is_there(void **state)
 {
     fx_meta_close(&fx);
-    memset(&fx, 0, sizeof fx);
-    snprintf(fx.dir, sizeof fx.dir, "/tmp/fx_meta.XXXXXX");
-    assert_non_null(mkdtemp(fx.dir));
-    fx.meta = meta_open(fx.dir);
-    for (int i = 1; i <= 3; i++)
-        meta_apply_migration(fx.meta, ++fx.index, i);
-    fx.reader = meta_reader_open(fx.dir, &fx.why);
-    seal_key_new(&fx.key);
-    arena_init(&fx.arena);
-    fx_meta_basics(&fx);
-    assert_int_equal(fx_store(&fx, 1, "a", 10), OK);
-    assert_int_equal(fx_store(&fx, 1, "b", 30), OK);
-    for (int i = 4; i <= meta_schema_known(); i++)
-        meta_apply_migration(fx.meta, ++fx.index, i);
+    fx_meta_open_at(&fx, 3);
+    connection_exec(fx.meta->connection.db,
+                    "INSERT INTO repository (id, name, type, config, created_ms, updated_ms) "
+                    "VALUES (1, 'files', 'file', '{}', 1, 1);"
+                    "INSERT INTO artifact (repo_id, path, blob_id, size, created_ms, modified_ms) "
+                    "VALUES (1, 'a', 1, 10, 1, 1), (1, 'b', 2, 30, 1, 1)");
+    fx_meta_migrate(&fx, meta_schema_known());
     assert_counted(1);
     assert_int_equal(look().bytes, 40);
-    assert_int_equal(fx_store(&fx, 1, "c", 2), OK);
-    assert_counted(1);
 }
 
 static char *plan_of(const char *text)

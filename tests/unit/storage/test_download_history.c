@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The download history against a model, over many days: reports, merges, the upgrade and the limits. */
+/* The download history against a model, over many days: reports, merges, the rows of 0.6.0 and the limits. */
 #include "fx_meta.h"
 
 #include <sys/param.h>
 
 #include "pantera/base/json.h"
-#include "pantera/base/release.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/downloads/search.h"
 #include "pantera/meta/downloads/version_set.h"
@@ -46,9 +45,9 @@ static const json_t *report(json_t *downloads, json_t *sets)
                          now_ms, "downloads", downloads, "sets", sets));
 }
 
-static void history_open(int schema)
+static void history_open(void)
 {
-    fx_meta_open_at(&fx, schema);
+    fx_meta_open(&fx);
     fx.now_ms = 1000LL * DAY;
     fx_settle_time(&fx);
     memset(model, 0, sizeof model);
@@ -192,13 +191,29 @@ static void history_play(int steps)
     }
 }
 
+/* Releases up to 0.6.0 stored a row for each version and downloader. Each client gets one more download. */
+static void old_rows_add(void)
+{
+    sql_execute(arena_printf(
+        &fx.arena,
+        "INSERT INTO download_record (version_id, downloader_id, first_ms, last_ms, count) "
+        "SELECT v.id, d.id, %lld, %lld, 1 FROM downloaded_version v, downloader d WHERE v.version = '0.0.0';"
+        "UPDATE counter SET value = value + changes() WHERE name = 'download_record_rows'",
+        (long long)fx.now_ms, (long long)fx.now_ms));
+    for (int client = 0; client < CLIENTS; client++) {
+        model[client][0].last_ms = fx.now_ms;
+        model[client][0].count++;
+    }
+}
+
 static void test_random_histories(void **state)
 {
     for (unsigned n = 1; n <= 3; n++) {
         seed = n;
-        history_open(V0_6);
-        history_play(20);
-        fx_meta_migrate(&fx, meta_schema_known());
+        history_open();
+        for (int client = 0; client < CLIENTS; client++)
+            fetch(client, 0, VERSIONS);
+        old_rows_add();
         history_play(100);
 
         limit_set("keep_days", 2);
@@ -225,7 +240,7 @@ static void test_random_histories(void **state)
 
 static void test_jobs_with_the_same_files_share_a_list(void **state)
 {
-    history_open(meta_schema_known());
+    history_open();
     for (int job = 0; job < CLIENTS; job++) {
         for (int part = 0; part <= job; part++)
             fetch(job, part, job + 1);
@@ -239,7 +254,7 @@ static void test_jobs_with_the_same_files_share_a_list(void **state)
 
 static void test_a_full_set_is_left_alone(void **state)
 {
-    history_open(meta_schema_known());
+    history_open();
     fetch(0, 0, 1);
     for (int64_t id = 1; id <= 80000;) {
         struct version_set set = { .arena = &fx.arena };
@@ -257,7 +272,7 @@ static void test_a_full_set_is_left_alone(void **state)
 
 static void test_ids_from_another_history_leave_a_gap(void **state)
 {
-    history_open(meta_schema_known());
+    history_open();
     fetch(0, 0, 1);
     sql_execute("DELETE FROM download_reporter"); /* as a restore does */
     fetch(1, 0, 1);

@@ -475,7 +475,7 @@ static void a_reader_sees_what_is_committed(void **state)
     assert_true(why.text[0] != 0);
 }
 
-/* A newer binary on an older schema: no rows, no crash; and rows when the schema has come. */
+/* Below the floor, a missing table has no rows; and it has rows when the schema has come. */
 static void a_statement_that_does_not_fit_gives_no_rows(void **state)
 {
     struct pair *p = *state;
@@ -494,9 +494,6 @@ static void a_statement_that_does_not_fit_gives_no_rows(void **state)
     sql_end(q);
     sql_end(q);
     struct pair alone = { .leader = young, .key = p->key };
-    meta_batch_begin(young.meta); /* an operation answers; what is around it works */
-    assert_int_equal(run(&alone, "setting.put", setting("s", 1)), ERR_NOT_IMPLEMENTED);
-    meta_batch_rollback(young.meta);
     migrate(young.meta, &index);
     alone.index = index;
     meta_batch_begin(young.meta);

@@ -202,20 +202,6 @@ static void sso_groups_are_kept_for_people(void **state)
     assert_groups("[]");
 }
 
-/* A newer version on a schema without a column for groups: people still sign in. */
-static void sso_works_before_the_migration(void **state)
-{
-    fx_meta_close(&fx);
-    fx_meta_open_at(&fx, 13);
-    provider();
-    assert_int_equal(sign_in_of(json_pack("[s]", "ops")), OK);
-    assert_groups("[]");
-    fx_meta_migrate(&fx, meta_schema_known());
-    assert_groups("[]");
-    assert_int_equal(sign_in_of(json_pack("[s]", "ops")), OK);
-    assert_groups("[\"ops\"]");
-}
-
 /* A provider's groups may take roles away, but not the last administrator. */
 static void sso_groups_leave_an_administrator(void **state)
 {
@@ -347,7 +333,6 @@ int main(void)
         TEST(sso_groups_leave_an_administrator),
         TEST(sso_default_role_is_for_new_users),
         TEST(sso_groups_are_kept_for_people),
-        TEST(sso_works_before_the_migration),
         TEST(sso_wants_an_enabled_provider),
         TEST(sso_state_is_taken_once_and_in_time),
         TEST(provider_secret_stays_where_it_was_given_for),

@@ -125,9 +125,10 @@ static const char *verdict_on(const char *sql, sqlite3 *empty)
 
 static void new_migrations_do_constant_work(void **state)
 {
-    sqlite3 *empty = empty_replica(V0_3);
+    enum { LAST_SLOW_MIGRATION = 41 };
+    sqlite3 *empty = empty_replica(LAST_SLOW_MIGRATION);
 
-    for (int schema = V0_3; schema < meta_schema_known(); schema++) {
+    for (int schema = LAST_SLOW_MIGRATION; schema < meta_schema_known(); schema++) {
         print_message("%s\n", migrations[schema].name);
         if (migrations[schema].number != MOVES_EXCEPTIONS)
             assert_string_equal(verdict_on(migrations[schema].sql, empty), "constant");
@@ -147,17 +148,19 @@ static void growing_work_is_noticed(void **state)
           "VALUES ('depth', 'artifact', 'UPDATE artifact SET depth = 1')",
           "constant" },
     };
-    sqlite3 *empty = empty_replica(V0_4);
+    sqlite3 *empty = empty_replica(SCHEMA_FLOOR);
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
         assert_string_equal(verdict_on(cases[i][0], empty), cases[i][1]);
     sqlite3_close(empty);
 }
 
-static void the_last_release_has_the_last_migration(void **state)
+static void the_releases_end_with_the_floor_and_the_last_migration(void **state)
 {
     assert_string_equal(release_for_schema(meta_schema_known()), PANTERA_VERSION);
     assert_null(release_for_schema(meta_schema_known() + 1));
+    assert_string_equal(release_for_schema(SCHEMA_FLOOR + 1), PANTERA_VERSION);
+    assert_string_not_equal(release_for_schema(SCHEMA_FLOOR), PANTERA_VERSION);
 }
 
 int main(void)
@@ -165,7 +168,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(new_migrations_do_constant_work),
         cmocka_unit_test(growing_work_is_noticed),
-        cmocka_unit_test(the_last_release_has_the_last_migration),
+        cmocka_unit_test(the_releases_end_with_the_floor_and_the_last_migration),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

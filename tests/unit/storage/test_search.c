@@ -15,7 +15,7 @@ static bool indexing;
 
 static void index_if_wanted(void)
 {
-    while (indexing && meta_schema(fx.meta) >= SEARCH_GROUPS_SCHEMA && search_add_rest(&fx.meta->connection))
+    while (indexing && search_add_rest(&fx.meta->connection))
         ;
 }
 
@@ -40,10 +40,9 @@ static const char *const paths[] = {
     "tools/go/readme.txt",
 };
 
-/* A test that needs an older schema passes its number in *state. */
 static int setup(void **state)
 {
-    fx_meta_open_at(&fx, *state ? *(int *)*state : meta_schema_known());
+    fx_meta_open(&fx);
     fx_meta_basics(&fx);
     assert_int_equal(fx_repo(&fx, "maven-local", fx_file_repo("default")), OK);
     assert_int_equal(fx_repo(&fx, "secret", fx_file_repo("default")), OK);
@@ -223,21 +222,6 @@ static void few_documents_wait_for_the_index(void **state)
     assert_int_equal(documents_waiting() == 0, indexing);
     built_until_idle();
     assert_int_equal(documents_waiting(), 0);
-}
-
-/* While a cluster is being upgraded, this version runs with the triggers of the older one. */
-static void search_is_right_before_and_after_the_upgrade(void **state)
-{
-    assert_int_equal(fx_run(&fx, "search.reindex", json_object(), NULL), OK);
-    built_until_idle();
-    store(1, "before/guava-1.jar");
-    assert_int_equal(total_of(t(SEARCH_NAME, "guava"), 3), 3);
-    fx_meta_migrate(&fx, meta_schema_known());
-    assert_int_equal(documents_waiting(), 0);
-    store(1, "after/guava-2.jar");
-    assert_int_equal(total_of(t(SEARCH_NAME, "guava"), 3), 4);
-    built_until_idle();
-    assert_int_equal(total_of(t(SEARCH_NAME, "guava"), 3), 4);
 }
 
 /* In the middle of a build: documents on both sides of the cursor come, go and change. */
@@ -488,7 +472,6 @@ static void names_are_read_from_paths(void **state)
 
 int main(void)
 {
-    static int older = SEARCH_GROUPS_SCHEMA - 1;
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(search_matches_what_it_reads_like, setup, teardown),
         cmocka_unit_test_setup_teardown(search_short_terms, setup, teardown),
@@ -497,8 +480,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(search_is_built_anew, setup, teardown),
         cmocka_unit_test_setup_teardown(search_is_right_while_building, setup, teardown),
         cmocka_unit_test_setup_teardown(few_documents_wait_for_the_index, setup, teardown),
-        cmocka_unit_test_prestate_setup_teardown(search_is_right_before_and_after_the_upgrade, setup,
-                                                 teardown, &older),
         cmocka_unit_test_setup_teardown(no_query_scans, setup, teardown),
         cmocka_unit_test_setup_teardown(name_query_reads_only_its_names, setup, teardown),
         cmocka_unit_test_setup_teardown(any_number_of_names_gives_the_same_page, setup, teardown),

@@ -88,17 +88,10 @@ static int sweep_all(void)
     return steps;
 }
 
-static void rewrite_all(void)
-{
-    struct rewrite rewrite;
-    while (rewrite_oldest(fx.reader, &fx.arena, &rewrite) == OK)
-        run("rewrite.step", json_object());
-}
-
 /* The tokens a and b are the account's own, c comes from the rule "app", and d from "web". */
-static void open_at(int schema)
+static void account_open(void)
 {
-    fx_meta_open_at(&fx, schema);
+    fx_meta_open(&fx);
     account_create();
     token_add("a", 0);
     token_add("b", LATER_MS);
@@ -106,46 +99,31 @@ static void open_at(int schema)
     job_runs("web", "d");
 }
 
-enum age { HELD, REWRITING, REWRITTEN, NEW, AGES };
-
-static void open_with_age(enum age age)
-{
-    open_at(age == NEW ? meta_schema_known() : V0_4);
-    if (age != HELD)
-        fx_meta_migrate(&fx, meta_schema_known());
-    if (age == REWRITTEN)
-        rewrite_all();
-}
-
-/* An end revokes exactly the earlier tokens of its rule or account, whichever release has made them. */
+/* An end revokes exactly the earlier tokens of its rule or account. */
 static void ends_revoke_earlier_tokens(void **state)
 {
-    for (enum age age = HELD; age < AGES; age++) {
-        open_with_age(age);
-        assert_string_equal(valid_ids(), "abcd");
-        assert_int_equal(listed_count(), 2);
-        rule_put("app", 1);
-        fx.now_ms = 1; /* the clock does not decide */
-        job_runs("app", "e");
-        assert_string_equal(valid_ids(), "abde");
-        run("trust.delete", json_pack("{s:s}", "name", "web"));
-        assert_string_equal(valid_ids(), "abe");
+    account_open();
+    assert_string_equal(valid_ids(), "abcd");
+    assert_int_equal(listed_count(), 2);
+    rule_put("app", 1);
+    fx.now_ms = 1; /* the clock does not decide */
+    job_runs("app", "e");
+    assert_string_equal(valid_ids(), "abde");
+    run("trust.delete", json_pack("{s:s}", "name", "web"));
+    assert_string_equal(valid_ids(), "abe");
 
-        assert_int_equal(revoke_all(), 3);
-        token_add("f", 0);
-        job_runs("app", "g");
-        for (int swept = 0; swept < 2; swept++) {
-            assert_string_equal(valid_ids(), "fg");
-            assert_int_equal(listed_count(), 1);
-            assert_int_equal(
-                fx_run(&fx, "token.revoke", json_pack("{s:s, s:s}", "user", "ci", "id", "b"), NULL),
-                ERR_NOT_FOUND);
-            rewrite_all();
-            sweep_all();
-        }
-        assert_int_equal(fx_int(&fx, "SELECT revoked_ms NOT NULL FROM token WHERE id = 'a'"), 1);
-        fx_meta_close(&fx);
+    assert_int_equal(revoke_all(), 3);
+    token_add("f", 0);
+    job_runs("app", "g");
+    for (int swept = 0; swept < 2; swept++) {
+        assert_string_equal(valid_ids(), "fg");
+        assert_int_equal(listed_count(), 1);
+        assert_int_equal(fx_run(&fx, "token.revoke", json_pack("{s:s, s:s}", "user", "ci", "id", "b"), NULL),
+                         ERR_NOT_FOUND);
+        sweep_all();
     }
+    assert_int_equal(fx_int(&fx, "SELECT revoked_ms NOT NULL FROM token WHERE id = 'a'"), 1);
+    fx_meta_close(&fx);
 }
 
 /* A new account with the name of a deleted one inherits no token, and loses none to the sweep. */
@@ -153,24 +131,21 @@ static void a_deleted_account_leaves_nothing(void **state)
 {
     struct token token;
 
-    for (enum age age = HELD; age < AGES; age++) {
-        open_with_age(age);
-        run("user.delete", json_pack("{s:s}", "name", "ci"));
-        assert_int_equal(token_get(fx.reader, &fx.arena, "ci", "a", &token, NULL), ERR_NOT_FOUND);
-        account_create();
-        job_runs("app", "e");
-        assert_string_equal(valid_ids(), "e");
-        assert_int_equal(listed_count(), 0);
-        run("token.revoke", json_pack("{s:s, s:s, s:s, s:i}", "user", "ci", "id", "signed-out", "type",
-                                      "access", "expires_ms", LATER_MS));
-        sweep_all();
-        assert_string_equal(valid_ids(), "e");
-        assert_int_equal(token_get(fx.reader, &fx.arena, "ci", "signed-out", &token, NULL), OK);
-        assert_int_equal(fx_int(&fx, "SELECT count(*) FROM token"), 2);
-        if (age != HELD)
-            assert_int_equal(fx_int(&fx, "SELECT count(*) FROM token_end"), 0);
-        fx_meta_close(&fx);
-    }
+    account_open();
+    run("user.delete", json_pack("{s:s}", "name", "ci"));
+    assert_int_equal(token_get(fx.reader, &fx.arena, "ci", "a", &token, NULL), ERR_NOT_FOUND);
+    account_create();
+    job_runs("app", "e");
+    assert_string_equal(valid_ids(), "e");
+    assert_int_equal(listed_count(), 0);
+    run("token.revoke", json_pack("{s:s, s:s, s:s, s:i}", "user", "ci", "id", "signed-out", "type", "access",
+                                  "expires_ms", LATER_MS));
+    sweep_all();
+    assert_string_equal(valid_ids(), "e");
+    assert_int_equal(token_get(fx.reader, &fx.arena, "ci", "signed-out", &token, NULL), OK);
+    assert_int_equal(fx_int(&fx, "SELECT count(*) FROM token"), 2);
+    assert_int_equal(fx_int(&fx, "SELECT count(*) FROM token_end"), 0);
+    fx_meta_close(&fx);
 }
 
 static void old_jobs_add(void)
@@ -195,7 +170,7 @@ static int steps_of_a_day(bool has_old_jobs)
 {
     int steps = 0;
 
-    open_with_age(NEW);
+    account_open();
     if (has_old_jobs)
         old_jobs_add();
     sqlite3_progress_handler(fx.meta->connection.db, 1, count_step, &steps);
@@ -228,19 +203,17 @@ static void revoked_permanent_tokens_are_swept(void **state)
 {
     const int64_t day_ms = 24LL * 3600 * 1000;
 
-    for (enum age age = REWRITTEN; age < AGES; age++) {
-        open_with_age(age);
-        token_add("e", 0);
-        run("token.revoke", json_pack("{s:s, s:s}", "user", "ci", "id", "e"));
-        fx.now_ms = 31 * day_ms;
-        revoke_all();
-        run("time.settle", json_pack("{s:i}", "elapsed_ms", 0));
-        run("token.sweep", json_object());
-        assert_int_equal(fx_int(&fx, "SELECT group_concat(id) = 'a' FROM token"), 1);
-        assert_false(token_sweep_due(fx.reader, 60 * day_ms));
-        assert_true(token_sweep_due(fx.reader, 62 * day_ms));
-        fx_meta_close(&fx);
-    }
+    account_open();
+    token_add("e", 0);
+    run("token.revoke", json_pack("{s:s, s:s}", "user", "ci", "id", "e"));
+    fx.now_ms = 31 * day_ms;
+    revoke_all();
+    run("time.settle", json_pack("{s:i}", "elapsed_ms", 0));
+    run("token.sweep", json_object());
+    assert_int_equal(fx_int(&fx, "SELECT group_concat(id) = 'a' FROM token"), 1);
+    assert_false(token_sweep_due(fx.reader, 60 * day_ms));
+    assert_true(token_sweep_due(fx.reader, 62 * day_ms));
+    fx_meta_close(&fx);
 }
 
 int main(void)

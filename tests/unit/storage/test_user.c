@@ -326,25 +326,21 @@ static void role_list_of_user_takes_enabled_ones(void **state)
 
 /* --- clusters that were founded before a role was built in: migration 14 --- */
 
-static int open_older(void **state)
+/* Runs `script` on the tables of release 0.1.0, and then upgrades them. */
+static void upgrade_after(const char *script)
 {
-    fx_meta_open_at(&fx, 13);
-    assert_int_equal(fx_run(&fx, "system.bootstrap", bootstrap_args(), NULL), OK);
-    assert_int_equal(fx_run(&fx, "role.delete", named("developer"), NULL), OK);
-    assert_int_equal(fx_run(&fx, "role.delete", named("anonymous"), NULL), OK);
-    return 0;
+    fx_meta_open_at(&fx, 11);
+    connection_exec(fx.meta->connection.db, script);
+    fx_meta_migrate(&fx, meta_schema_known());
 }
 
-static json_t *role_args(const char *name, const char *action)
-{
-    return json_pack("{s:s, s:{s:[s]}, s:b, s:b}", "name", name, "permissions", "*", action, "create", 1,
-                     "update", 1);
-}
+#define ROLE_ROW(name, action) "INSERT INTO role VALUES ('" name "', '{\"*\":[\"" action "\"]}', 1, 1, 1);"
+#define FOUNDED "INSERT INTO user (name, created_ms, updated_ms) VALUES ('joe', 1, 1);"
 
 static void an_upgrade_adds_the_roles_that_are_missing(void **state)
 {
     struct role role;
-    fx_meta_migrate(&fx, meta_schema_known());
+    upgrade_after(FOUNDED);
     assert_int_equal(role_get(fx.reader, &fx.arena, "developer", &role, NULL), OK);
     assert_string_equal(role.permissions, "{\"*\":[\"read\",\"write\"]}");
     assert_true(role.enabled);
@@ -353,21 +349,15 @@ static void an_upgrade_adds_the_roles_that_are_missing(void **state)
     assert_false(role.enabled);
 }
 
-/* A role `anonymous` that was made for some users applies to nobody else: not while a newer version runs on
- * the older schema, and not after it. */
+/* A role `anonymous` that was made for some users applies to nobody else. */
 static void an_upgrade_opens_nothing_to_everybody(void **state)
 {
     struct role role, *roles;
     unsigned count;
-    assert_int_equal(fx_run(&fx, "role.put", role_args("developer", "delete"), NULL), OK);
-    assert_int_equal(fx_run(&fx, "role.put", role_args("anonymous", "read"), NULL), OK);
-    assert_int_equal(fx_run(&fx, "role.enable", enabled("anonymous", true), NULL), OK);
-    for (int schema = 13; schema <= meta_schema_known(); schema++) {
-        fx_meta_migrate(&fx, schema);
-        assert_false(role_get_anonymous(fx.reader, &fx.arena, &role));
-        role_list_of_user(fx.reader, &fx.arena, "joe", "local", &roles, &count);
-        assert_int_equal(count, 0);
-    }
+    upgrade_after(FOUNDED ROLE_ROW("developer", "delete") ROLE_ROW("anonymous", "read"));
+    assert_false(role_get_anonymous(fx.reader, &fx.arena, &role));
+    role_list_of_user(fx.reader, &fx.arena, "joe", "local", &roles, &count);
+    assert_int_equal(count, 0);
     assert_int_equal(role_get(fx.reader, &fx.arena, "developer", &role, NULL), OK);
     assert_string_equal(role.permissions, "{\"*\":[\"delete\"]}");
     assert_int_equal(fx_run(&fx, "role.enable", enabled("anonymous", true), NULL), OK);
@@ -378,7 +368,7 @@ static void an_upgrade_opens_nothing_to_everybody(void **state)
 }
 
 #define CASE(name) cmocka_unit_test_setup_teardown(name, open_founded, close_it)
-#define OLDER(name) cmocka_unit_test_setup_teardown(name, open_older, close_it)
+#define OLDER(name) cmocka_unit_test_teardown(name, close_it)
 
 int main(void)
 {

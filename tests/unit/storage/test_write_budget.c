@@ -256,20 +256,7 @@ static void every_package_passes_the_queue_although_few_fit_at_once(void **state
     json_decref(indexed);
 }
 
-static void a_held_upgrade_queues_all_packages_at_once(void **state)
-{
-    fx_meta_close(&fx);
-    fx_meta_open_at(&fx, 42);
-    fx_meta_basics(&fx);
-    files_store(".packages/", ".json", 20);
-    queue_all();
-    assert_int_equal(fx_int(&fx, "SELECT count(*) FROM index_queue"), 20);
-    assert_int_equal(fx_run(&fx, "repo.delete", parsed("{'name': 'files'}"), NULL), OK);
-    assert_in_range(steps_to_finish("repo.sweep", "{'limit': 500}"), 10, 30);
-    assert_int_equal(fx_int(&fx, "SELECT (SELECT count(*) FROM index_queue) + count(*) FROM artifact"), 0);
-}
-
-static void a_review_ends_with_and_without_its_position(void **state)
+static void a_review_ends_when_each_step_has_one_row(void **state)
 {
     assert_int_equal(fx_repo(&fx, "npmjs", parsed("{'repo': {'type': 'npm-proxy', 'storage': 'default'}}")),
                      OK);
@@ -281,10 +268,6 @@ static void a_review_ends_with_and_without_its_position(void **state)
                         "{'patch': {'enabled': true, 'minimum_allowed_age': '1h'}, 'after': {}}"),
         101);
     assert_int_equal(fx_int(&fx, "SELECT count(*) FROM cooldown_block WHERE until_ms = 3600005"), 75);
-    /* A node of 0.4.0 sends no position. */
-    assert_in_range(
-        steps_to_finish("cooldown.config", "{'patch': {'minimum_allowed_age': '2h'}, 'limit': 9}"), 2, 75);
-    assert_int_equal(fx_int(&fx, "SELECT count(*) FROM cooldown_block WHERE until_ms = 7200005"), 75);
 }
 
 static void each_secret_is_sealed_again_once(void **state)
@@ -303,7 +286,6 @@ static void each_secret_is_sealed_again_once(void **state)
                      9); /* also 3 configurations and the end */
     execute("DELETE FROM webhook WHERE secret IN old");
     assert_int_equal(fx_int(&fx, "SELECT count(*) FROM webhook"), 5);
-    assert_int_equal(steps_to_finish("secrets.reseal", "{}"), 1); /* as a node of 0.4.0 asks */
 }
 
 static void a_restart_gives_up_its_keys_in_steps(void **state)
@@ -362,8 +344,7 @@ int main(void)
         TEST(a_purge_takes_the_rows_of_evicted_files_in_steps),
         TEST(properties_that_do_not_fit_into_a_commit_go_later),
         TEST(every_package_passes_the_queue_although_few_fit_at_once),
-        TEST(a_held_upgrade_queues_all_packages_at_once),
-        TEST(a_review_ends_with_and_without_its_position),
+        TEST(a_review_ends_when_each_step_has_one_row),
         TEST(each_secret_is_sealed_again_once),
         TEST(a_restart_gives_up_its_keys_in_steps),
         TEST(an_eviction_says_how_far_it_got),

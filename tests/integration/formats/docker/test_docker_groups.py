@@ -87,10 +87,6 @@ def test_the_upgrade_frees_names_that_only_signatures_have(make_node, upstream):
     wait_until(
         "0.4.0 has read them", lambda: "a/signed" not in str(group.admin.must("GET", "/affected?q=npm:a"))
     )
-    replace(node, TODAY, hold=True)
-    group.admin = node.admin()
-    group.push("a/signed", referrer(public))
-    assert group.status("a/signed", "1") == 404
     replace(node, TODAY)
     group.admin = node.admin()
     wait_until("the name is free", lambda: group.status("a/signed", "1") == 200, 60)

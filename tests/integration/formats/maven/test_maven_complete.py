@@ -21,7 +21,7 @@ from maven_kit import DEPLOY_FILE, GET, QUICK, forget, jar, metadata, mvn, plugi
 from pantera import PASSWORD, USER, Client, Node, import_file, wait_until
 from relay import FaultProxy
 from tools import script
-from upgrades import TODAY, make_leader, replace, run_release, wait_state
+from upgrades import TODAY, replace, run_release, wait_state
 from webhook_receiver import Receiver
 
 __all__ = ["mvn", "plugins"]
@@ -388,8 +388,6 @@ def test_versions_of_0_5_0_stay_listed(make_node):
     run_release(node, "0.5.0")
     lib = Library(node.start().admin())
     lib.send("1.0", ".pom", client=MAVEN)
-    replace(node, TODAY, hold=True)
-    lib.admin = node.admin()
     lib.send("1.1", ".pom", client=MAVEN)
     replace(node, TODAY)
     lib.admin = node.admin()
@@ -417,29 +415,6 @@ def test_what_0_6_0_hid_can_be_used_after_the_upgrade(make_node):
     for each in (lib, target):
         assert each.listed() == [SNAPSHOT, "2.0"]
         assert each.offered() == {"-linux.jar": linux, "-windows.jar": windows}
-
-
-def test_deploys_in_a_cluster_with_0_6_0(make_cluster):
-    cluster = make_cluster(prepare=lambda node: run_release(node, "0.6.0"))
-    old, new = cluster.node(1), cluster.node(2)
-    replace(new, TODAY)
-    admin = old.admin()
-    for leader in (old, new):
-        make_leader(admin, leader)
-        lib = Library(admin)
-        windows, linux = build_in(-3, 1), build_in(-2, 2)
-        lib.deploy_build(windows, "-windows.jar")
-        lib.send("2.0", "-linux.jar")
-        lib.send("2.1", ".pom", "-sources.jar", more=JAR_PACKAGING)
-        lib.admin = admin.at(new)
-        lib.deploy_build(linux, "-linux.jar")
-        lib.send(SNAPSHOT, "-linux.jar", client=MAVEN, build=build_in(-1, 3))
-        lib.send("3.0", ".pom", "-linux.jar", more=JAR_PACKAGING)
-        lib.send("3.1", ".pom", "-sources.jar", more=JAR_PACKAGING)
-        for node in (old, new):
-            lib.admin = admin.at(node)
-            assert lib.listed() == [SNAPSHOT, "2.0", "3.0"]
-            assert lib.offered() == {"-linux.jar": linux, "-windows.jar": windows}
 
 
 def announced_endings(lib):

@@ -1,0 +1,136 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A rolling upgrade starts from the previous release. Older data is upgraded before a node serves it."""
+import contextlib
+import sqlite3
+
+import pytest
+
+from pantera import wait_until
+from replicas import check_replicas, select
+from upgrades import (
+    HOLD_VARIABLE,
+    PREVIOUS,
+    TODAY,
+    replace,
+    replace_all,
+    run_previous,
+    run_release,
+    wait_state,
+)
+
+COPIES = 20000
+COPY_THE_FILE = f"""
+WITH RECURSIVE numbers (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM numbers WHERE n < {COPIES})
+INSERT INTO artifact (repo_id, path, blob_id, size, created_ms, modified_ms, name, version, doc)
+    SELECT repo_id, path || n, blob_id, size, created_ms, modified_ms, name || n, version, doc + n
+    FROM artifact, numbers;
+UPDATE blob SET refs = refs + {COPIES};
+UPDATE counter SET value = value + {COPIES} WHERE name = 'artifact_doc';
+"""
+# It fails until the setting exists, and so keeps the data below the floor for as long as a test needs.
+STUCK_REWRITE = """
+INSERT INTO rewrite (name, subject, statement) VALUES ('stuck', 'repository',
+    'UPDATE repository SET created_ms = (SELECT 1 FROM setting WHERE name = ''go on'')');
+"""
+
+
+def edit_replica(node, script):
+    with contextlib.closing(sqlite3.connect(f"{node.data}/replica.db")) as db:
+        db.executescript(script)
+
+
+def old_cluster(make_cluster, version):
+    cluster = make_cluster(prepare=lambda node: run_release(node, version))
+    cluster.nodes[0].admin().put("/files/old", b"old")
+    return cluster
+
+
+def test_three_nodes_of_an_older_release_are_stopped_and_start_as_this_one(make_cluster):
+    cluster = old_cluster(make_cluster, "0.5.0")
+    replace_all(cluster.nodes, TODAY)
+    for node in cluster.nodes:
+        admin = node.admin()
+        assert admin.get("/files/old").body == b"old"
+        admin.put(f"/files/{node.id}", b"new")
+        assert wait_state(admin, "done")["schema"] > PREVIOUS.schema
+    check_replicas(cluster)
+
+
+def test_a_lost_node_does_not_keep_the_others_from_serving(make_cluster):
+    first, second, lost = old_cluster(make_cluster, "0.7.0").nodes
+    lost.kill()
+    replace_all([first, second], TODAY)
+    admin = first.admin()
+    assert admin.get("/files/old").body == b"old"
+    assert wait_state(admin, "waiting")["version"] == PREVIOUS.version
+    admin.must("DELETE", f"/cluster/members/{lost.id}")
+    wait_state(admin, "done")
+
+
+def test_a_rolling_upgrade_from_an_older_release_stops_at_the_first_node(make_cluster):
+    first, second, third = old_cluster(make_cluster, "0.7.0").nodes
+    old_program = first.program
+    assert first.stop() == 0
+    first.program = TODAY
+    first.start(wait=False)
+    advice = f"node {second.id} runs 0.7.0, but a rolling upgrade to".encode()
+    wait_until("the advice", lambda: advice in first.log())
+    assert b"stop all nodes" in first.log() and not first.is_ready()
+    second.admin().put("/files/meanwhile", b"meanwhile")
+
+    replace(first, old_program)
+    assert first.admin().get("/files/meanwhile").body == third.admin().get("/files/meanwhile").body
+
+
+def test_the_first_response_already_counts_all_old_files(make_node):
+    node = make_node(start=False)
+    run_release(node, "0.4.0")
+    node.start().admin().put("/files/old", b"old")
+    node.stop()
+    edit_replica(node, COPY_THE_FILE)
+    node.program = TODAY
+    admin = node.start().admin()
+    (storage,) = admin.must("GET", "/storages")
+    assert storage["files"] == COPIES + 1
+    assert select(node, "SELECT count(*) FROM package_usage") == [(COPIES + 1,)]
+
+
+def test_nothing_is_served_or_migrated_until_the_earlier_rewrites_are_finished(make_node):
+    node = make_node(start=False)
+    run_previous(node)
+    node.start().admin().put("/files/old", b"old")
+    admin = node.admin()
+    node.stop()
+    edit_replica(node, STUCK_REWRITE)
+    node.program = TODAY
+    node.start(wait=False)
+    wait_until("the reason", lambda: b"cannot rewrite rows" in node.log())
+    admin.close()
+    assert not node.is_ready() and admin.repo("GET", "/files/old").status == 503
+    assert admin.repo("PUT", "/files/new", b"new").status == 503
+    assert select(node, "SELECT value FROM local_state WHERE name = 'schema'") == [(PREVIOUS.schema,)]
+
+    assert node.stop() == 0
+    edit_replica(node, "INSERT INTO setting (name, value, updated_ms) VALUES ('go on', 'true', 0)")
+    assert node.start().admin().get("/files/old").body == b"old"
+
+
+@pytest.mark.parametrize("source", ["variable", "command"])
+def test_a_hold_that_cannot_be_kept_leaves_the_data_as_it_is(make_node, source):
+    node = make_node(start=False)
+    run_release(node, "0.7.0")
+    old_program, admin = node.program, node.start().admin()
+    admin.put("/files/old", b"old")
+    if source == "command":
+        admin.must("POST", "/cluster/upgrade/hold")
+    node.stop()
+    if source == "variable":
+        node.env[HOLD_VARIABLE] = "true"
+    node.program = TODAY
+    assert node.start(wait=False).process.wait(30) != 0
+    assert f"can only hold an upgrade from {PREVIOUS.version}".encode() in node.errors()[-1]
+
+    node.program = old_program
+    node.start().admin().must("POST", "/cluster/upgrade/finalize")
+    replace(node, TODAY)
+    assert node.admin().get("/files/old").body == b"old"
