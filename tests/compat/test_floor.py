@@ -1,12 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """A rolling upgrade starts from the previous release. Older data is upgraded before a node serves it."""
 import contextlib
+import re
 import sqlite3
 
 import pytest
 
-from pantera import wait_until
+from membership import recover
+from pantera import Client, wait_until
 from replicas import check_replicas, select
+from route_tables import all_routes
 from upgrades import (
     HOLD_VARIABLE,
     PREVIOUS,
@@ -65,6 +68,32 @@ def test_a_lost_node_does_not_keep_the_others_from_serving(make_cluster):
     assert wait_state(admin, "waiting")["version"] == PREVIOUS.version
     admin.must("DELETE", f"/cluster/members/{lost.id}")
     wait_state(admin, "done")
+
+
+@pytest.mark.parametrize("version", ["0.4.0", pytest.param("0.2.0", marks=pytest.mark.long)])
+def test_a_lone_node_with_old_data_serves_nothing_until_it_is_recovered(make_cluster, version):
+    node, *lost = old_cluster(make_cluster, version).nodes
+    signed_in = node.admin()
+    signed_in.get("/files/old")
+    for other in lost:
+        other.kill()
+    node.stop()
+    node.program, node.config["cluster"]["wait_ms"] = TODAY, 0
+    node.start(wait=False)
+    wait_until("the node listens", lambda: node.client().repo("GET", "/.health"))
+    for client in (signed_in, node.client(), Client(node)):
+        client.close()
+        assert client.request(node.metrics_port, "GET", "/metrics").status == 200
+        assert client.api("GET", "/cluster/view").status == 503
+        assert client.repo("GET", "/files/old").status == 503
+        for route in all_routes():
+            port = node.port if route.is_on_repository_port else node.api_port
+            client.request(port, route.method, re.sub(r"[:*]\w*", "files", route.pattern))
+            assert node.alive(), route
+
+    assert node.stop() == 0
+    assert recover(node).returncode == 0
+    assert node.start().admin().get("/files/old").body == b"old"
 
 
 def test_a_rolling_upgrade_from_an_older_release_stops_at_the_first_node(make_cluster):
@@ -128,7 +157,7 @@ def test_a_hold_that_cannot_be_kept_leaves_the_data_as_it_is(make_node, source):
         node.env[HOLD_VARIABLE] = "true"
     node.program = TODAY
     assert node.start(wait=False).process.wait(30) != 0
-    assert f"can only hold an upgrade from {PREVIOUS.version}".encode() in node.errors()[-1]
+    assert f"can only hold an upgrade from {PREVIOUS.version}" in node.tail(1)
 
     node.program = old_program
     node.start().admin().must("POST", "/cluster/upgrade/finalize")
