@@ -272,6 +272,7 @@ static void exempt_repository_remove(struct http_request *req, const struct exce
     int64_t total;
     size_t i;
 
+    check(e->repo != NULL);
     block_list(r, a, e->id, NULL, true, 0, 1, &rows, &count, &total);
     const json_t *exempt = count ? json_in(a, rows->exempt) : NULL;
     json_array_foreach (exempt, i, repo)

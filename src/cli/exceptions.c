@@ -117,7 +117,40 @@ int cli_exception_list(struct cli *cli, int argc, char **argv)
     return rows ? cli_show(cli, rows, columns) : code;
 }
 
+/* The arena's. NULL: the error was printed. */
+static json_t *exception_find(struct cli *cli, const char *id, int *ret_exit)
+{
+    json_t *rows = json_in(&cli->arena, cli_pages(cli, "/exceptions", ret_exit)), *row;
+    size_t i;
+
+    if (!rows)
+        return NULL;
+    json_array_foreach (rows, i, row)
+        if (strcmp(json_get_text(row, "id"), id) == 0)
+            return row;
+    cli_say("no exception has the ID '%s'; `pantera exception list` shows the IDs", id);
+    *ret_exit = CLI_NOT_FOUND;
+    return NULL;
+}
+
+int cli_exception_show(struct cli *cli, int argc, char **argv)
+{
+    int code;
+    const json_t *exception = exception_find(cli, argv[0], &code);
+
+    if (exception)
+        cli_print_object(cli, exception);
+    return code;
+}
+
 int cli_exception_remove(struct cli *cli, int argc, char **argv)
 {
-    return cli_do(cli, "DELETE", cli_path(cli, "exceptions", argv[0], ""), NULL);
+    int code;
+    const json_t *exception = exception_find(cli, argv[0], &code);
+
+    if (!exception)
+        return code;
+    const json_t *request = json_object_get(exception, "remove");
+    return cli_do(cli, json_get_text(request, "method"), json_get_text(request, "path"),
+                  json_incref(json_object_get(request, "body")));
 }

@@ -40,14 +40,6 @@ static int listed_show(struct cli *cli, const char *path, const char *field, con
     return answer ? row_show(cli, json_object_get(answer, field), key, wanted) : code;
 }
 
-static int paged_show(struct cli *cli, const char *path, const char *id)
-{
-    int code;
-    const json_t *rows = json_in(&cli->arena, cli_pages(cli, path, &code));
-
-    return rows ? row_show(cli, rows, "id", id) : code;
-}
-
 int cli_preset_show(struct cli *cli, int argc, char **argv)
 {
     return object_show(cli, "presets", argv[0]);
@@ -100,9 +92,4 @@ int cli_backup_show(struct cli *cli, int argc, char **argv)
     const char *path = arena_printf(&cli->arena, "/backups?storage=%s", cli_escape(cli, argv[0]));
 
     return listed_show(cli, path, "items", "name", argv[1]);
-}
-
-int cli_exception_show(struct cli *cli, int argc, char **argv)
-{
-    return paged_show(cli, "/exceptions", argv[0]);
 }

@@ -79,10 +79,10 @@ def test_every_answer_follows_the_rule_and_its_waiver(place, name):
         if name != "conan":  # its index lists the revisions of one version
             assert s.listed(repo) == (1 if is_refused else 3)
             assert shown.get("fixed", "").endswith("1.4.0") == is_refused
-    waiver = s.admin.must("POST", "/exceptions",
-                          {"finding": True, "subject": s.alias.lower(), "reason": "not reachable"})
+    s.admin.must("POST", "/exceptions", {"subject": s.alias.lower(), "reason": "not reachable"})
     assert s.statuses() == ALL
-    s.admin.must("DELETE", f"/exceptions/{waiver['id']}")
+    (exception,) = s.admin.must("GET", f"/exceptions?search={s.alias}")["items"]
+    s.admin.must("DELETE", exception["remove"]["path"])
     assert s.statuses() == ONLY_THE_FIX
 
 

@@ -23,7 +23,7 @@ OPTIONS_MAY_BE_EMPTY = {"search", "type", "sort", "sort-dir", "state", "actor", 
 # The examples of `show` look for their objects in these lists.
 LISTS = ("/auth/sessions", "/rate-limits", "/backups", "/exceptions")
 LISTED = [{"id": 3, "account": "ci", "name": "20260131T020000Z"},
-          {"id": "p3"},
+          {"id": "p3", "remove": {"method": "DELETE", "path": "/exceptions/p3"}},
           {"id": "7c9e6679-7425-40de-944b-e07fc1f90ae7"}]
 SOME_OR_ALL_ROWS = pytest.mark.parametrize("step", [8, pytest.param(1, marks=pytest.mark.long)])
 
