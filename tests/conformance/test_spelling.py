@@ -153,10 +153,9 @@ def test_decisions_read_the_same_spellings(site, kind, how):
     if how == "unblock":
         site.admin.must("POST", f"/repositories/{cached.proxy}/cooldown/unblock", {"artifact": s.written})
     else:
-        site.admin.must(
-            "POST", "/exceptions",
-            {"kind": "package", "repo": cached.proxy, "subject": s.written, "reason": "ok"}
-        )
+        todays = next(node for node in site.nodes if node.program is None)  # 0.8.0 does not know `kind`
+        body = {"kind": "package", "repo": cached.proxy, "subject": s.written, "reason": "ok"}
+        todays.admin().must("POST", "/exceptions", body)
     cached.cache([s.version])
     for repo in (cached.proxy, cached.group):
         assert (cached.download(repo, s.version), cached.download(repo, s.other[0])) == (200, 403), repo
