@@ -33,8 +33,6 @@ def test_lint_of_the_program():
     (["storag.bucket=x"], "storag"),
     ([], "storage.bucket"),
     (["backup.period=week", *S3], "period"),
-    (["backup.period=7d", "image.tag=0.3.0", *S3], "need Pantera 0.4.0"),
-    (["clusterKey.existingSecret=keys", "image.tag=0.3.0", *S3], "need Pantera 0.4.0"),
     (["storage.type=fs"], "ReadWriteMany"),
     (["certificates.source=cert-manager", *S3], "certificates.issuer"),
     (["storage.type=azure", "storage.container=artifacts"], "storage.account"),
@@ -271,7 +269,7 @@ def test_upgrade_hold(render, value, holds):
 
 @pytest.mark.parametrize("values, storage", [([], "default"), (["backup.continuousStorage=far"], "far")])
 def test_continuous_backup(render, values, storage):
-    """Release 0.3.0 refuses these settings, so neither the defaults nor the shared file have them."""
+    """Neither the defaults nor the shared file have these settings."""
     plain = render(*BACKUP)
     objects = render(*BACKUP, "backup.period=7d", "clusterKey.existingSecret=keys", *values)
     assert settings(objects) == settings(plain)

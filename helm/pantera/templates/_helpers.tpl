@@ -138,7 +138,6 @@ bucket: {{ required "storage.bucket: name the bucket, or set storage.type to 'fs
 {{- with $s.region }}
 region: {{ . | quote }}
 {{- end }}
-{{- /* Nodes before 0.6.0 reject this key, so the default is left out. */}}
 {{- if eq (toString $s.client) "libs3" }}
 client: libs3
 {{- end }}

@@ -2,9 +2,6 @@
 {{- $scheme := empty .Values.tls.existingSecret | ternary "HTTP" "HTTPS" }}
 {{- $usesKubernetes := or (include "pantera.followsScale" .) (include "pantera.hosts" .) }}
 {{- $clusterKey := (.Values.clusterKey).existingSecret }}
-{{- if and (or $clusterKey (.Values.backup).period) (not .Values.image.digest) (regexMatch "^v?0\\.[1-3]\\.0" (toString .Values.image.tag)) }}
-{{- fail "backup.period and clusterKey.existingSecret need Pantera 0.4.0: leave them out for this image.tag, or use `helm rollback`" }}
-{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -85,7 +82,6 @@ spec:
             {{- if (.Values.upgrade).hold }}
             - {name: PANTERA_NODE_UPGRADE_HOLD, value: "true"}
             {{- end }}
-            {{- /* Not in pantera.yml: a pod of 0.3.0 that starts during the upgrade reads the new file, and would refuse them. */}}
             {{- with (.Values.backup).period }}
             - {name: PANTERA_BACKUP_PERIOD, value: {{ quote . }}}
             - {name: PANTERA_BACKUP_STORAGE, value: {{ $.Values.backup.continuousStorage | default "default" | quote }}}
