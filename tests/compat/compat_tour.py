@@ -110,9 +110,9 @@ def tour_providers(site, issuer):
     site.client().must("GET", f"/auth/providers/okta/redirect?callback_url={issuer}/back")
     admin.must("PUT", "/users/keeper/identities/okta", {"subject": "5678"})
     admin.must("DELETE", "/users/keeper/identities/okta")
-    for client, who in ((admin, "admin"), (site.sign_in("keeper"), "keeper-of-roles")):
-        client.api("PUT", f"{provider}/config?by={who}", config)
-        client.api("PUT", f"{provider}/toggle?by={who}", {"enabled": False})
+    for client in (admin, site.sign_in("keeper")):
+        client.api("PUT", f"{provider}/config", config)
+        client.api("PUT", f"{provider}/toggle", {"enabled": False})
     admin.must("DELETE", provider)
 
 
