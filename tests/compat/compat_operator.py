@@ -9,7 +9,7 @@ from compat_compare import lost_members
 from pantera import ROOT
 
 # Commands whose exit code and JSON are compared, by the release that introduced them. MOCK is the mock's URL.
-# TOKEN is the id of an API token.
+# TOKEN is the id of an API token, and DELETION that of a deletion.
 COMMAND_LINES = {
     "0.1.0": ["whoami", "repo list", "repo get npm-proxy", "repo get none", "repo create made file",
               "repo move made moved", "repo delete moved", "repo delete moved", "user list", "user get ann",
@@ -64,6 +64,15 @@ COMMAND_LINES = {
               "audit --repository audited --package npm:tracked --version 1.0.0",
               "affected npm:risky@1.0.0 --details", "export outgoing second-export --since first-export",
               "package delete audited none 1.0.0 --yes"],
+    "0.8.0": ["api /repositories type=npm-proxy", "repo create made file", "file upload made osv.zip --to a/",
+              "repo rename made renamed --dry-run", "file delete made a --recursive --yes",
+              "repo purge made --dry-run", "retention run made --yes", "repo delete made",
+              "repo clear-cache limited theirs --yes", "deletion list", "deletion show DELETION",
+              "deletion undo DELETION --dry-run", "deletion purge DELETION --dry-run", "storage usage",
+              "storage usage builds", "retention show builds --files", "role put made file-hosted=read",
+              "role grant made builds=read", "role revoke made builds=read", "role delete made",
+              "cooldown fixes", "allow made 1.0.0 --repo fixing --reason urgent", "exception list",
+              "exception show none", "exception remove none"],
 }
 # What the lines above must say from 0.8.0 on.
 RENAMED = {"repo move": "repo rename", "package move": "package promote", "--days": "--expires",
@@ -105,10 +114,12 @@ def offered_options(site):
 
 
 def run_commands(site, mock_url):
+    values = {"MOCK": mock_url, "TOKEN": site.kept.get("traced token"), "DELETION": site.kept.get("deletion")}
+
     def run(line):
         if site.is_todays or site.release.at_least("0.8.0"):
             line = re.sub(rf"({'|'.join(RENAMED)})\b", lambda found: RENAMED[found[0]], line)
-        return site.cli(line.replace("MOCK", mock_url).replace("TOKEN", site.kept.get("traced token", "")))
+        return site.cli(re.sub("|".join(values), lambda found: values[found[0]], line))
 
     return {f"pantera {line} --json (#{number})": run(f"{line} --json")
             for version, lines in COMMAND_LINES.items() if site.release.at_least(version)

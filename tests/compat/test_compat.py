@@ -20,12 +20,14 @@ import compat_fleet as fleet
 import compat_leavers as leavers
 import compat_moving as moving
 import compat_operator as operator
+import compat_origins as origins
 import compat_packages as packages
 import compat_policies as policies
 import compat_promotion as promotion
 import compat_publishing as publishing
 import compat_replaced as replaced
 import compat_scans as scans
+import compat_space as space
 import compat_supply as supply
 import compat_tails as tails
 import compat_tour as tour
@@ -86,6 +88,8 @@ def look(site):
         seen |= tails.look(site) | publishing.look(site) | replaced.look(site) | fleet.look(site)
     if site.release.at_least("0.7.0"):
         seen |= leavers.look(site) | supply.look(site)
+    if site.release.at_least("0.8.0"):
+        seen |= origins.look(site) | space.look(site)
     if site.release.at_least("0.3.0"):
         seen |= automation.look(site) | promotion.look(site) | moving.look(site)
     seen |= packages.look(site) | accounts.look(site) | policies.look(site) | policies.look_at_marks(site)
@@ -126,16 +130,20 @@ def use(site, upstream, provider, directory, old_server):
         leavers.fill(site, provider)
         leavers.tour(site)
         supply.fill(site, upstream)
+    if site.release.at_least("0.8.0"):
+        origins.fill(site, upstream)
+        space.fill(site)
+        space.tour(site)
     tour.tour(site, issuer)
     tour.knock(site)
-    used = SimpleNamespace(site=site, cached=packages.cached_files(site), data=look(site),
-                           place=policies.look_at_place(site))
+    used = SimpleNamespace(site=site, cached=packages.cached_files(site), data=look(site))
     if later:
         site.run_job("/backups", {"storage": "backups"})
         site.admin.must("GET", "/backups?storage=backups")
     if site.release.at_least("0.3.0"):
         site.run_job("/backups/verify", {"storage": "backups"})
     used.commands, used.options = operator.run_commands(site, issuer), operator.offered_options(site)
+    used.place = policies.look_at_place(site)  # after the commands, whose deleted files are kept
     used.metrics = operator.offered_metrics(site)
     used.openapi = site.unrecorded().must("GET", "/openapi.json")
     used.answers, used.not_toured = dict(site.answers), tour.not_toured(site)
@@ -147,11 +155,6 @@ def reopen(site, upstream):
     """Notes what today's program shows of the release's data. The cached files come first and without the
     upstream, or else a proxy that has lost them would fetch them again."""
     wait_until("today's schema", lambda: site.admin.must("GET", "/cluster")["schema"] == SCHEMA, 60)
-    yanked = "/repositories/pypi-hosted/packages?prefix=mixed-name"
-    wait_until("the leader has read the yanks",
-               lambda: site.admin.must("GET", yanked)["items"][0]["latest"] == "1.0.0", 60)
-    wait_until("the leader has counted the packages",
-               lambda: site.admin.must("GET", "/repositories/file-proxy/packages?prefix=lib/")["items"], 60)
     upstream.node.stop()
     try:
         cached = packages.cached_files(site)
@@ -508,6 +511,33 @@ def test_an_export_of_the_release_can_be_continued(upgraded):
     assert set(os.listdir(os.path.join(site.node.dir, "increment"))) == {".pantera-export.json", "second"}
 
 
+@since("0.8.0")
+def test_the_deletions_of_the_release_can_be_undone(reopened):
+    for now in reopened.values():
+        admin, deletions = now.site.admin, now.site.kept["deletions"]
+        for repo in ("undoable", "undoable-images", "vanished"):
+            admin.must("POST", f"{deletions[repo]}/undo", {})
+        assert space.NPM.versions(admin, "undoable", "regretted") == set(packages.VERSIONS)
+        admin.get("/v2/undoable-images/app/manifests/regretted")
+        assert admin.get(f"/v2/undoable-images/app/blobs/{sha(space.LAYER)}").body == space.LAYER
+        assert space.NPM.download(admin, "vanished-group", "inside", "1.0.0").status == 200
+        assert admin.api("POST", f"{deletions['purged']}/undo", {}).status == 409
+
+
+@since("0.8.0")
+def test_a_signature_that_the_release_stored_admits_its_image(reopened):
+    for now in reopened.values():
+        assert origins.promote(now.site, "waiting") == 200
+
+
+@since("0.8.0")
+def test_a_group_can_forget_an_owner_that_the_release_recorded(reopened):
+    for now in reopened.values():
+        now.site.must_run("package free owning contested 1.0.0")
+        served = packages.content(origins.NPM.download(now.site.admin, "owning", "contested", "1.0.0"))
+        assert served["digest"] != now.site.kept["owned"]
+
+
 def command_line(site, folder, program=None):
     """Today's program, or another one, as a client of `site`."""
     if program:
@@ -518,7 +548,7 @@ def command_line(site, folder, program=None):
     return cli.login()
 
 
-@since("0.7.0")
+@since("0.8.0")
 def test_exports_cross_between_the_release_and_today(release, make_node, tmp_path):
     """The server and the first export are the release's. Each program imports the other one's export."""
     node = make_node(start=False)
@@ -530,7 +560,6 @@ def test_exports_cross_between_the_release_and_today(release, make_node, tmp_pat
     images = {tag: oci.push_image(admin, "outside/app", tag, tag.encode()) for tag in "12"}
     old("export", "outside", "first")
     new("import", "first", "inside")
-    assert "have no date" in new.err and "needs Pantera 0.8.0" in new.err
     for reference in sha(images["1"]), "2":
         assert admin.repo("DELETE", f"/v2/inside/app/manifests/{reference}").status == 202
     oci.push_image(admin, "outside/app", "3", b"3")
@@ -540,14 +569,6 @@ def test_exports_cross_between_the_release_and_today(release, make_node, tmp_pat
     for folder in "first", "second":
         old("import", folder, "other")
     assert oci.tags(admin, "other/app") == ["1", "2", "3"]
-
-    with contextlib.closing(Upstream()) as upstream:
-        upstream.files["tool"] = b"tool"
-        proxy = {"type": "file-proxy", "storage": "default", "remotes": [{"url": upstream.url}]}
-        admin.must("PUT", "/repositories/cache", {"repo": proxy})
-        admin.get("/cache/tool")
-        wait_until("the stored copy", lambda: new.json("export", "cache", "cached")["unchecked"] == 1)
-    assert "needs Pantera 0.8.0" in new.err and (tmp_path / "cached/tool").read_bytes() == b"tool"
 
 
 @since("0.7.0")

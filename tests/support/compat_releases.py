@@ -114,7 +114,8 @@ ACCEPTED = [
     Accepted("0.8.0", r"\.x-harmless is gone", "`x-harmless`"),
     Accepted("0.8.0", r"/api/v1/(cooldown/(exemptions|releases)|waivers|\S+/cooldown/unrelease)\b",
              "DELETE /api/v1/exceptions/ID"),
-    Accepted("0.8.0", r"/api/v1/exceptions\b.*\.remove\.body is gone", "DELETE /api/v1/exceptions/ID"),
+    Accepted("0.8.0", r"(/exceptions| exception list)\b.*\.remove\.(body\S* is gone|(method|path) was)",
+             "DELETE /api/v1/exceptions/ID"),
     Accepted("0.7.0", r"^pantera (cooldown (un)?(release|exempt)|advisory (un)?waive|exemption|waiver)"
              r".* is gone", "pantera exception remove"),
     Accepted("0.7.0", r"^pantera (repo|package) move\b.* is gone", "pantera repo rename"),
