@@ -15,7 +15,7 @@ from download_record import affected, stored_number
 from fake_clock import Clock
 from membership import members
 from month_balancer import Balancer
-from month_clients import FAILED, JOBS, OK
+from month_clients import JOBS, OK
 from month_packages import MAVEN_GROUP, Catalog, Registry
 from osv_feeds import CRITICAL, import_records, osv_record
 from pantera import PASSWORD, USER, Cluster, Patient, wait_until
@@ -167,10 +167,8 @@ class Company:
         run = self.run_retention()
         self.set_rules(None)
         seen = {"left": {kind: sorted(job.own_versions(self.admin)) for kind, job in self.jobs.items()}}
-        found = self.admin.api("GET", f"/deletions?request_id=retention-{run['id']}")
-        if found.status != 200:
-            return seen | {"undo": FAILED}
-        versions = [version for deletion in found.json()["items"]
+        found = self.admin.must("GET", f"/deletions?request_id=retention-{run['id']}")
+        versions = [version for deletion in found["items"]
                     for version in Deletions(self.admin, deletion["repository"]).undo(deletion["id"])]
         return seen | {"undo": [version for version in versions if version.get("skipped")] or OK}
 
@@ -207,7 +205,7 @@ class Company:
         storage = self.storage()
         self.costs.append({
             "upstream requests": self.upstream_requests(), "responses with 503": self.site.unavailable,
-            "stored bytes": storage["bytes"], "bytes kept for undo": storage.get("deleted_bytes", 0)})
+            "stored bytes": storage["bytes"], "bytes kept for undo": storage["deleted_bytes"]})
 
     def storage(self):
         (storage,) = self.admin.at(self.cluster.leader()).must("GET", "/storages")

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What users must see in the month according to the manual, and where 0.7.0 is meant to differ."""
-from typing import NamedTuple
-
+"""What users must see in the month according to the manual."""
 import month_calendar as calendar
 from month_calendar import own_version, value_on
 from month_clients import FAILED, FORBIDDEN, OK
@@ -85,43 +83,3 @@ def expected_day(day):
 
 
 EXPECTED = [expected_day(day) for day in (0, *calendar.DAYS)]
-
-
-class Intended(NamedTuple):
-    """Do not add a row to make the test pass, unless the changelog announces the change."""
-
-    changelog: str  # the reason, in the words of CHANGELOG.md
-    subjects: tuple[str, ...]
-    days: tuple[int, ...]
-    before: object  # what 0.7.0 shows
-    is_certain: bool = True  # otherwise 0.7.0 may also show today's result
-
-
-def subjects(step, formats=FORMATS):
-    return tuple(f"{kind} {step}" for kind in formats)
-
-
-def days(first, last=calendar.LAST_DAY):
-    return tuple(range(first, last + 1))
-
-
-def left_by_the_wrong_rule(day):
-    return [own_version(published) for published in days(calendar.WRONG_RULE_IS_UNDONE - 1, day)]
-
-
-OWNERS = "Its content no longer changes when an earlier member publishes the same version or tag"
-UNDO = "Deletions can be undone"
-WITH_CHECKSUMS = ("npm", "pypi")  # in their lock files
-
-INTENDED = [
-    Intended(OWNERS, subjects("floating util"), days(19), "vendor 1.0.0"),
-    Intended(OWNERS, ("maven locked util",), days(19, 23), "vendor 1.0.0"),
-    Intended(OWNERS, subjects("locked", WITH_CHECKSUMS), days(19, 23), FAILED),
-    # Another locked version is blocked on that day, and a client reports whichever download fails first.
-    Intended(OWNERS, subjects("locked", WITH_CHECKSUMS), (24,), FAILED, is_certain=False),
-    Intended(OWNERS, subjects("locked util", PACKAGE_FORMATS), days(25, 27), "vendor 1.0.0"),
-    Intended(UNDO, ("wrong rule undo",), (28,), FAILED),
-    Intended(UNDO, subjects("locked"), days(28), FAILED),
-    *(Intended(UNDO, subjects("versions"), (day,), left_by_the_wrong_rule(day)) for day in days(28)),
-    Intended(UNDO, ("remaining images core",), (30,), [f"own {kept}" for kept in left_by_the_wrong_rule(30)]),
-]

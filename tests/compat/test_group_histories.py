@@ -1,17 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The same seeded history of a group with three proxies runs on a release and on today's program. Upstreams
-gain and lose versions, and fail. A version never changes its bytes, whatever the release served with those
-bytes is still served, and upstreams get no more requests. A failed test prints its history."""
+"""The same seeded history of a group with three proxies runs on the previous release and on today's
+program. Upstreams gain and lose versions, and fail. A version never changes its bytes, whatever the release
+served with those bytes is still served, and upstreams get no more requests.
+A failed test prints its history."""
 import contextlib
 import random
 
 import pytest
 
-from compat_releases import RELEASES
 from drivers import FORMATS
 from pantera import Node
 from places import Place
 from relays import Relay
+from upgrades import PREVIOUS, TODAY
 
 VERSIONS = ("1.0.0", "1.1.0", "1.2.0")
 # conda.md and huggingface.md: these groups take a whole package from one member.
@@ -113,14 +114,12 @@ class History:
         self.steps_run(gains[4:] + self.for_each_member(self.clear_cache, self.fail_cold, self.lose_cold))
 
 
-@pytest.fixture(name="places", scope="module",
-                params=["0.7.0", pytest.param("0.6.0", marks=pytest.mark.long)])
-def places_fixture(request, tmp_path_factory):
+@pytest.fixture(name="places", scope="module")
+def places_fixture(tmp_path_factory):
     """The upstreams, the release, and today's program."""
-    release = next(release for release in RELEASES if release.version == request.param)
     with contextlib.ExitStack() as cleanup:
         places = []
-        for program in None, release.program, None:
+        for program in TODAY, PREVIOUS.program, TODAY:
             folder = tmp_path_factory.mktemp("groups")
             node = Node(str(folder), 1)
             node.program = program

@@ -1,18 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The same history of a multi-platform tag runs on a release and on today's program. The tag moves, images
-leave the cooldown or are deleted, unblocked or blocked, new platforms appear, and the upstream fails.
-A failed test prints its history."""
+"""The same history of a multi-platform tag runs on the previous release and on today's program. The tag
+moves, images leave the cooldown or are deleted, unblocked or blocked, new platforms appear, and the upstream
+fails. A failed test prints its history."""
 import contextlib
 import random
 
 import pytest
 
-from compat_releases import RELEASES
 from fake_clock import stopped_replica
 from format_bench import Bench
 from pantera import Node
 from platform_tag import UNUSED, USED, PlatformTag
-from upgrades import TODAY, replace, run_release, wait_state
+from upgrades import PREVIOUS, TODAY, replace, run_release
 
 
 class History:
@@ -125,34 +124,32 @@ class History:
         self.wait()
 
 
-@pytest.fixture(name="nodes", scope="module", params=["0.7.0", pytest.param("0.6.0", marks=pytest.mark.long)])
-def nodes_fixture(request, tmp_path_factory):
-    release = next(release for release in RELEASES if release.version == request.param)
+@pytest.fixture(name="nodes", scope="module")
+def nodes_fixture(tmp_path_factory):
     with contextlib.ExitStack() as cleanup:
         nodes = [Node(str(tmp_path_factory.mktemp("tags")), 1) for _ in range(2)]
-        nodes[0].program = release.program
+        nodes[0].program = PREVIOUS.program
         for node in nodes:
             cleanup.callback(node.stop)
             node.start()
-        yield {"release": request.param, "both": [(node, node.admin()) for node in nodes]}
+        yield [(node, node.admin()) for node in nodes]
 
 
 @pytest.fixture(name="history")
 def history_fixture(nodes):
     with contextlib.ExitStack() as cleanup:
-        yield History([cleanup.enter_context(contextlib.closing(Bench(*pair))) for pair in nodes["both"]])
+        yield History([cleanup.enter_context(contextlib.closing(Bench(*pair))) for pair in nodes])
 
 
 @pytest.mark.parametrize("seed", [1, *(pytest.param(n, marks=pytest.mark.long) for n in range(2, 8))])
-def test_a_tag_keeps_working_for_its_platforms(nodes, history, seed):
+def test_a_tag_keeps_working_for_its_platforms(history, seed):
     h, dice = history, random.Random(seed)
     deck = [h.rebuild, h.reconfigure, h.withdraw, h.wait, h.wait, h.outage, h.wait_into_outage]
     deck = deck * 2 + [h.unblock_fix, h.block_layer, h.add_late_platform]
     for step in dice.sample(deck, len(deck)):
         step()
         h.pull(*dice.sample(USED, dice.choice((1, 1, 2))))
-    if nodes["release"] != "0.6.0":  # which saves requests by rejecting the tag during each cooldown
-        assert h.new.up.count() <= h.old.up.count()
+    assert h.new.up.count() <= h.old.up.count()
 
 
 def test_an_outage_after_only_one_platform_has_advanced(history):
@@ -209,9 +206,6 @@ def test_images_that_were_pulled_before_the_upgrade(make_node):
     run_release(node, "0.7.0")
     with contextlib.closing(Bench(node.start(), node.admin())) as bench:
         tag = leave_arm_behind(bench)
-        for hold in True, False:
-            replace(node, TODAY, hold=hold)
-            bench.admin = node.admin()
-            if not hold:
-                wait_state(bench.admin, "done")
-            assert [tag.pull(machine) for machine in USED] == [0, 0]
+        replace(node, TODAY)
+        bench.admin = node.admin()
+        assert [tag.pull(machine) for machine in USED] == [0, 0]

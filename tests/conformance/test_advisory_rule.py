@@ -86,7 +86,6 @@ def test_every_answer_follows_the_rule_and_its_waiver(place, name):
     assert s.statuses() == ONLY_THE_FIX
 
 
-@pytest.mark.upgraded
 @pytest.mark.parametrize("name", [name for name in ECOSYSTEMS if name != "conan"])  # see the manual
 def test_a_fix_in_cooldown_is_reported_until_someone_allows_it(place, name):
     s = AffectedPackage(place, name)

@@ -143,7 +143,6 @@ def test_an_import_warns_of_a_skipped_export(place, tmp_path, name):
     assert "was in the export first, but is not in" in gap.cli.err
 
 
-@pytest.mark.upgraded
 @every_format
 def test_a_release_that_the_upstream_took_down_stays_outside(place, kind, tmp_path):
     gap = Gap(place, kind, tmp_path)
@@ -173,7 +172,6 @@ def test_an_unlisted_release_stays_outside_although_the_upstream_has_its_file(pl
     assert "index no longer lists it" in gap.cli.err
 
 
-@pytest.mark.upgraded
 @pytest.mark.parametrize("keys, warns", [
     ({"offline": True}, True), ({"cache": {"keep_vanished": True}}, False)], ids=["offline", "kept"])
 def test_a_proxy_that_does_not_ask_exports_what_it_has(place, tmp_path, keys, warns):
@@ -185,7 +183,6 @@ def test_a_proxy_that_does_not_ask_exports_what_it_has(place, tmp_path, keys, wa
     assert ("could not check whether the upstream has removed 1 of" in gap.cli.err) == warns
 
 
-@pytest.mark.upgraded
 @pytest.mark.parametrize("name", ["npm", "docker"])
 def test_each_import_warns_of_what_was_withdrawn_after_it_crossed(place, tmp_path, name):
     gap = Gap(place, KINDS[name], tmp_path)
@@ -199,7 +196,6 @@ def test_each_import_warns_of_what_was_withdrawn_after_it_crossed(place, tmp_pat
         assert "block or delete it here too" in gap.cli.err
 
 
-@pytest.mark.upgraded
 @pytest.mark.parametrize("name", ["npm", "docker"])
 def test_a_late_export_does_not_deliver_what_a_newer_one_has_withdrawn(place, tmp_path, name):
     gap = Gap(place, KINDS[name], tmp_path)
@@ -214,7 +210,6 @@ def test_a_late_export_does_not_deliver_what_a_newer_one_has_withdrawn(place, tm
     gap.offers("1.0.0")
 
 
-@pytest.mark.upgraded
 @pytest.mark.parametrize("name", ["npm", "maven"])
 def test_the_check_with_the_upstream_can_be_skipped(place, tmp_path, name):
     gap = Gap(place, KINDS[name], tmp_path)
@@ -234,7 +229,6 @@ def test_an_export_says_that_its_proxy_could_not_reach_the_upstream(place, tmp_p
     assert export.returncode == (FAILED if name == "docker" else 0)  # Signatures cannot be looked up.
 
 
-@pytest.mark.upgraded
 @pytest.mark.parametrize("name", ["npm", "docker", "file"])
 def test_a_new_export_of_a_hosted_repository_restores_it(place, tmp_path, name):
     gap = Gap(place, KINDS[name], tmp_path)
@@ -263,7 +257,6 @@ POM = """<project><groupId>org.example</groupId><artifactId>lib</artifactId><ver
 {}</project>"""
 
 
-@pytest.mark.upgraded
 @pytest.mark.parametrize("withdrawal", ["block", "takedown"])
 @pytest.mark.parametrize("name, ending, text, is_carried", [
     ("go", "mod", None, True), ("maven", "pom", POM.format(""), True),
@@ -289,7 +282,6 @@ def test_builds_can_read_a_withdrawn_descriptor(place, tmp_path, withdrawal, nam
     gap.offers("1.0.0")
 
 
-@pytest.mark.upgraded
 @pytest.mark.costly
 @every_format
 def test_a_late_export_delivers_and_a_repeated_one_undoes_no_deletion(place, kind, tmp_path):
@@ -385,7 +377,6 @@ def test_an_increment_names_the_export_that_has_a_missing_layer(place, tmp_path)
     assert gap.get("1.1.0").body == body
 
 
-@pytest.mark.upgraded
 def test_an_increment_leaves_a_deleted_image_alone(place, tmp_path):
     gap = Gap(place, KINDS["docker"], tmp_path)
     old = "sha256:" + hashlib.sha256(gap.fetch("1.0.0")).hexdigest()
@@ -401,7 +392,6 @@ def test_an_increment_leaves_a_deleted_image_alone(place, tmp_path):
     assert gap.get(old).status == 404
 
 
-@pytest.mark.upgraded
 @pytest.mark.costly
 @every_format
 def test_a_reused_folder_of_a_hosted_repository_keeps_withdrawn_versions_aside(place, kind, tmp_path):
@@ -432,7 +422,6 @@ def test_an_import_says_when_it_verified_nothing(place, tmp_path):
     assert "nothing is verified" in gap.cli.err
 
 
-@pytest.mark.upgraded
 def test_receipts_stay_out_of_searches_and_the_audit_log(place, tmp_path):
     gap = Gap(place, KINDS["file"], tmp_path)
     gap.fetch("1.0.0")

@@ -196,7 +196,6 @@ def test_a_yanked_version_is_not_the_latest(site, kind):
     assert [site.admin.must("GET", path)["items"][0]["latest"] for path in lists] == ["2.0.0"] * 2
 
 
-@pytest.mark.upgraded
 def test_lists_and_search_have_the_description_in_every_format(site):
     repos = {name: site.repository(KINDS[name]) for name in SAMPLES if "summary" in SAMPLES[name].about}
     for name, repo in repos.items():

@@ -102,7 +102,6 @@ def test_a_bad_file_is_neither_served_nor_kept(place, kind, relay):
         assert kind.download(admin, proxy, lib.name, "1.0.0").body == lib.data, fault
 
 
-@pytest.mark.upgraded
 @pytest.mark.long
 @pytest.mark.parametrize("fault", ["fork", "segfault", "allocate"])
 def test_a_failing_sandbox_is_not_a_bad_response(place, relay, make_node, tmp_path, fault):

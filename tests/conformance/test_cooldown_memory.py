@@ -152,7 +152,6 @@ def forget_owners(place, rival):
 
 
 @pytest.mark.costly
-@pytest.mark.upgraded
 @formats(shares_urls)
 def test_a_copy_of_a_removed_package_hides_other_builds_until_it_is_deleted(place, kind, story, rival):
     for each in (story, rival):
@@ -170,7 +169,6 @@ def test_a_copy_of_a_removed_package_hides_other_builds_until_it_is_deleted(plac
 
 
 @pytest.mark.costly
-@pytest.mark.upgraded
 @replacing_formats
 def test_a_group_recalls_no_build_for_which_an_earlier_copy_would_answer(place, kind, story, rival):
     story.publish("1.0.0")

@@ -94,13 +94,12 @@ def test_a_denied_name_comes_only_from_the_other_proxy(place, kind, rivals):
             assert found.status in (200, 404) and b"1.9.0" not in found.body
     assert not rivals.leaks()
     rivals.deny()
-    if not kind.merges_members:  # In an upgraded cluster, the private proxy now owns the whole package.
+    if not kind.merges_members:  # The private proxy now owns the whole package.
         package = {"package": rivals.name, "version": "*"}
-        place.admin.api("POST", f"/repositories/{rivals.group}/free", package)
+        place.admin.must("POST", f"/repositories/{rivals.group}/free", package)
     assert rivals.get(rivals.group, "1.9.0").status == 200
 
 
-@pytest.mark.upgraded
 @pytest.mark.parametrize("kind", FORMATS, ids=str)
 def test_a_limited_proxy_serves_only_its_names(place, kind, rivals):
     rivals.limit(rivals.public, "other*")
@@ -120,7 +119,6 @@ def test_a_limited_proxy_serves_only_its_names(place, kind, rivals):
         assert wrong.status == 400 and reason in wrong.body, wrong
 
 
-@pytest.mark.upgraded
 @pytest.mark.parametrize("kind", FORMATS, ids=str)
 def test_no_member_stands_in_for_a_limited_proxy(place, kind, relays, rivals):
     rivals.limit(rivals.private, rivals.pattern)

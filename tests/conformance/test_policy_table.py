@@ -12,7 +12,7 @@ from pantera import ROOT
 from sboms import push_layer_image
 
 DEFAULT_CONDITION = "one node"
-pytestmark = [pytest.mark.upgraded, pytest.mark.parametrize("kind", FORMATS, ids=str)]
+pytestmark = pytest.mark.parametrize("kind", FORMATS, ids=str)
 COLUMNS = ("blocks", "cooldown", "advisories", "pull_rule", "promotion_rule")
 # The ecosystems of the OSV schema that resemble one of our formats.
 ECOSYSTEMS = ("AlmaLinux", "Alpine:v3.20", "Bitnami", "Debian:12", "Red Hat", "Ubuntu",

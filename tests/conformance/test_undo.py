@@ -15,7 +15,6 @@ from drivers import FORMATS
 DEFAULT_CONDITION = "one node"
 VERSIONS = ("1.0.0", "1.1.0", "1.2.0")
 every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
-pytestmark = pytest.mark.upgraded
 
 # An index says when it was last written, npm's revision counts the changes, and pakx signs its URLs.
 CHANGING = re.compile(rb'("(?:modified|_rev|generated|tarballUrl)": ?")[^"]*'

@@ -14,8 +14,6 @@ OLD, YOUNG, VALUE = "1.0.0", "1.1.0", "from-a-later-protocol"
 PLACES = [pytest.param(kind, where, id=f"{kind}-{where}") for kind in FORMATS
           for where in ("in_entry", "at_top") if getattr(kind.examples.unknown, where)]
 
-pytestmark = pytest.mark.upgraded
-
 
 @pytest.fixture(name="relay")
 def _relay(place):

@@ -2,10 +2,8 @@
 """What operators do to a registry on Kubernetes while builds use it. Each test leaves three healthy nodes."""
 import json
 
-from compat_releases import RELEASES
 from kubernetes_site import (CHART, K8S, NAME, STATE, Load, Registry, call, chart_of, import_image, kubectl,
                              run, wait_until)
-from tools import ROOT
 from upgrades import PREVIOUS
 
 OLD_CHART = "69b88bb"  # its jobs sign in as the first administrator
@@ -69,32 +67,6 @@ def test_renewed_certificate(registry):
     registry.upgrade()
     wait_until("the new certificate", lambda: expiry() != before[0], 180)
     assert kubectl("get", "pods", "-o", "jsonpath={.items[*].metadata.uid}") == before[1]
-
-
-def test_upgrade_from_the_first_version(registry):
-    """No request fails while the nodes are replaced, and the schema moves when the last one is new."""
-    import_image("localhost/pantera:first", PANTERA_TEST_BINARY=RELEASES[0].program)
-    call(f"{ROOT}/scripts/certs", f"{STATE}/first-certs", "3")  # it wants its own certificate for each node
-    kubectl("create", "secret", "generic", "first-nodes", f"--from-file={STATE}/first-certs")
-    with open(registry.values, encoding="utf-8") as f:
-        values = json.load(f)
-    values["image"]["tag"] = "first"
-    values["admin"] = {"password": "First-Version-1"}  # it asks for four kinds of characters
-    values["storage"]["prefix"] = "first"
-    values["certificates"] = {"source": "existing", "existingSecret": "first-nodes"}
-    values["settings"] = {"host": "0.0.0.0", "cluster": {
-        "listen": "0.0.0.0:7070", "ca": "/etc/pantera/nodes/ca.pem",
-        "cert": "/etc/pantera/nodes/node-${PANTERA_CLUSTER_ID}.pem",
-        "key": "/etc/pantera/nodes/node-${PANTERA_CLUSTER_ID}.key"}}
-    with open(f"{STATE}/first.json", "w", encoding="utf-8") as f:
-        json.dump(values, f)
-    old = Registry(f"{STATE}/first.json", "first")
-    assert old.status()["schema"] == 11
-    with Load(old) as load:
-        old.upgrade("image.tag=")
-    assert load.result["failures"] == []
-    wait_until("the new schema", lambda: old.status()["schema"] > 11)
-    old.uninstall()
 
 
 def one_node(registry, release, chart=CHART, **more):

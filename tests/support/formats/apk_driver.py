@@ -16,7 +16,7 @@ class Apk(Format):
     index_has_digests = False  # only of the control section, which the client checks
     index_is_filtered, passes_signature, replaces_versions = False, True, True
     index_is_catalog, catalogs = True, (INDEX,)
-    reads_names, is_released = False, False
+    reads_names = False
 
     def index(self, client, repo, package):
         return client.repo("GET", f"/{repo}/{INDEX}")

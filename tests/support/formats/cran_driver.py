@@ -8,7 +8,7 @@ from drivers import Format
 
 
 class Cran(Format):
-    name, is_released = "cran", False
+    name = "cran"
     replaces_versions, has_prereleases = True, False
     packages = ("lib", "data.table", "R6")
     versions_accepted = ("2023.09-18", "1.0.0.9000")

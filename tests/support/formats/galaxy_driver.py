@@ -9,7 +9,7 @@ from galaxy_kit import CONTENT, archive, upload
 
 
 class Galaxy(Format):
-    name, is_released = "galaxy", False
+    name = "galaxy"
     notices_new_bytes = False  # Only the details of a version have its digest.
     packages = ("acme.lib", "a1_b.lib_2x", "a.b")
     versions_accepted = ("1.0.0-rc.1", "1.0.0+b7")

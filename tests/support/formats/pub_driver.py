@@ -9,7 +9,7 @@ from pub_kit import archive, upload
 
 
 class Pub(Format):
-    name, is_released, is_recognizable = "pub", False, False
+    name, is_recognizable = "pub", False
     packages = ("lib", "_lib_2x", "l")
     versions_accepted = ("1.0.0-rc.1", "1.0.0+1", "2023.09.18")
 
