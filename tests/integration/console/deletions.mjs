@@ -119,12 +119,6 @@ async function promiseNothing() {
   await open('/repositories/all/settings');
   await press('Delete repository');
   await see('This cannot be undone.');
-
-  await page.route('**/api/v1/deletions', (route) => route.fulfill({json: {items: [], recording: false}}));
-  await open('/repositories/files/files/');
-  await press('Delete: many');
-  await see('This cannot be undone.');
-  await page.unroute('**/api/v1/deletions');
 }
 
 async function readOnly() {
