@@ -73,8 +73,9 @@ INSERT INTO rewrite (name, subject, statement) VALUES
     ('rules of deleted repositories', 'deleted_repository',
      'UPDATE deleted_repository SET config = (SELECT config FROM spelled_repository WHERE id = repo_id)');
 
+-- A cluster that has never had a repository is finished at once.
 DELETE FROM counter WHERE name = 'last_repository_of_0_5'
-    AND NOT EXISTS (SELECT 1 FROM repository) AND NOT EXISTS (SELECT 1 FROM deleted_repository);
+    AND NOT EXISTS (SELECT 1 FROM counter WHERE name = 'repository');
 INSERT INTO rewrite (name, subject, statement, condition)
     SELECT 'end of hidden defaults', 'counter', 'DELETE FROM counter', 'name = ''last_repository_of_0_5'''
     FROM counter WHERE name = 'last_repository_of_0_5';

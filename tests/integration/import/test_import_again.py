@@ -59,7 +59,7 @@ def test_files_that_are_gone_are_imported_again(node, pantera, driver):
         assert driver.versions(admin, repo, package) == {"1.0.0"}
         assert driver.download(admin, repo, package, "1.0.0").status == 200
 
-    for removal in (["delete", repo], ["delete", repo], ["move", repo, f"{repo}-moved"]):
+    for removal in (["delete", repo], ["delete", repo], ["rename", repo, f"{repo}-moved"]):
         pantera("repo", *removal)
         create(admin, repo, driver.name)
         import_brings_it()

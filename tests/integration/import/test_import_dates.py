@@ -154,7 +154,7 @@ def import_tag(site, tag, body, date_ms=None):
 
 
 def going(site, rule):
-    return {row["version"] for row in site.preview(rule)["items"]}
+    return {row["version"] for row in site.preview(rule | {"include_imported": True})["items"]}
 
 
 def test_a_moving_tag_is_not_as_old_as_its_image(site, pantera, source):
@@ -183,8 +183,8 @@ def test_untagged_images_are_ranked_by_their_original_dates(site, source, dates_
         import_tags(site, source, dict(zip(reversed(BUILT), dates_ms, strict=True)))
     for tag in BUILT:
         assert site.client.repo("DELETE", f"/v2/{site.repo}/app/manifests/{tag}").status == 202
-    deleted = {row["version"] for row in site.preview({"keep_versions": 1})["items"]
-               if "/_manifests/" in row["path"]}
+    rule = {"keep_versions": 1, "include_imported": True}
+    deleted = {row["version"] for row in site.preview(rule)["items"] if "/_manifests/" in row["path"]}
     assert deleted == {source.tags["old/app"][tag] for tag in expected}
 
 
