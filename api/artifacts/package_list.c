@@ -156,7 +156,7 @@ static bool row_advance(const struct package_listing *l, const char *prefix, str
 {
     bool may_be_file_name = type_names_paths(l->type) && *prefix && !strchr(prefix, '/');
 
-    if ((!may_be_file_name && !*l->part))
+    if (!may_be_file_name && !*l->part)
         return package_list(l->reader, l->arena, m->member_id, prefix, m->row.name, 1, &m->row);
     const char *name = m->row.name;
     while ((name = package_name_next(l->reader, l->arena, m->member_id, prefix, l->part, name)))

@@ -136,9 +136,8 @@ const char *object_user(struct meta_reader *r, struct arena *a, const char *key)
 
 const char *object_deleted_user(struct meta_reader *r, struct arena *a, const char *key)
 {
-    const char *user = NULL;
+    const char *user = path_of_key(sql_read(r, PATH_IN_DELETED_REPOSITORY), a, key);
 
-    user = path_of_key(sql_read(r, PATH_IN_DELETED_REPOSITORY), a, key);
     if (user)
         return user;
     return path_of_key(sql_read(r, PATH_OF_KEY("deleted_artifact", " (deleted)")), a, key);
@@ -194,7 +193,7 @@ bool object_is_only_cached(struct meta_reader *r, const char *key)
     bool cached = sql_row(q) && sql_int(q, 0);
     sql_end(q);
     if (!cached)
-        return cached;
+        return false;
     if (path_of_key(sql_read(r, PATH_IN_DELETED_REPOSITORY), NULL, key))
         return false;
     return !path_of_key(sql_read(r, PATH_OF_KEY("deleted_artifact", "")), NULL, key);

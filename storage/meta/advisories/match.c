@@ -45,9 +45,9 @@ static int64_t counter_value(struct meta_reader *r, const char *name)
 
 bool matches_due(struct meta_reader *r)
 {
-    return (counter_value(r, "advisory") > counter_value(r, "matched_advisory") ||
-            counter_value(r, "block") > counter_value(r, "matched_block") ||
-            counter_value(r, "content_unmatched") > counter_value(r, "matched_content"));
+    return counter_value(r, "advisory") > counter_value(r, "matched_advisory") ||
+           counter_value(r, "block") > counter_value(r, "matched_block") ||
+           counter_value(r, "content_unmatched") > counter_value(r, "matched_content");
 }
 
 int64_t matches_total(struct meta_reader *r)

@@ -115,8 +115,8 @@ bool deleted_sweep_due(struct meta_reader *r, int64_t now_ms)
 {
     if (sql_exists(r, EXPIRED_FILE, now_ms) || properties_sweep_due(r))
         return true;
-    return (sql_exists(r, ENDED_DELETION, now_ms) || sql_exists(r, EXPIRED_REPOSITORY, now_ms) ||
-            sql_exists(r, "SELECT 1 FROM deleted_review"));
+    return sql_exists(r, ENDED_DELETION, now_ms) || sql_exists(r, EXPIRED_REPOSITORY, now_ms) ||
+           sql_exists(r, "SELECT 1 FROM deleted_review");
 }
 
 /* Each of these does one piece of work. False: it has found none. */
@@ -159,7 +159,7 @@ static bool expired_file_end(struct txn *t)
 
 static bool sweep_one(struct txn *t)
 {
-    if ((ended_deletion_sweep(t) || expired_repository_end(t)))
+    if (ended_deletion_sweep(t) || expired_repository_end(t))
         return true;
     return expired_file_end(t);
 }

@@ -223,7 +223,7 @@ void audit_search_step(struct meta_reader *r, struct arena *a, struct audit_sear
 bool audit_has_action(struct meta_reader *r, const char *action)
 {
     return sql_exists(r, "SELECT 1 FROM audit WHERE action = ?", action) ||
-           (sql_exists(r, "SELECT 1 FROM audit_change WHERE effect = ?", action));
+           sql_exists(r, "SELECT 1 FROM audit_change WHERE effect = ?", action);
 }
 
 bool audit_has_actor(struct meta_reader *r, const char *actor)

@@ -184,10 +184,9 @@ void contents_changed(struct txn *t, int64_t repo_id, const char *path)
         return;
     }
     bool is_of_image = is_linked || strstr(path, MANIFESTS);
-    bool can_keep = is_of_image;
-    if (can_keep && !path_has_row(t, SELECT_FILE, repo_id, path)) {
+    if (is_of_image && !path_has_row(t, SELECT_FILE, repo_id, path)) {
         content_file_keep(t, repo_id, path);
-    } else if (can_keep && file_is_restored(t, repo_id, path)) {
+    } else if (is_of_image && file_is_restored(t, repo_id, path)) {
         contents_restore(t, repo_id, path);
     } else {
         content_file_forget(t, repo_id, path);

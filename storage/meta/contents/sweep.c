@@ -23,7 +23,7 @@ bool contents_sweep_due(struct meta_reader *r)
 
     sql_end(q);
     if (found)
-        return found;
+        return true;
     q = sql_query(r, "SELECT 1 FROM content_kept WHERE check_ms <= ?", clock_wall_ms());
     found = sql_row(q);
     sql_end(q);

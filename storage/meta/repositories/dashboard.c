@@ -15,7 +15,7 @@
 
 void stats_add(struct txn *t, int64_t repo_id, int64_t artifacts, int64_t bytes)
 {
-    if ((!artifacts && !bytes))
+    if (!artifacts && !bytes)
         return;
     check(!sql_do(t,
                   "INSERT INTO repository_stats (repo_id, artifact_count, bytes) VALUES (?, ?, ?) "
