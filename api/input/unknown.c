@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decides what happens to input that a route does not understand.
  *
- * An unknown key could be a limit, such as a filter or an expiry, so ignoring it could delete or grant more
+ * An unknown key could be a limit, such as a filter, an expiry or a dry run, so ignoring it could change more
  * than the sender wants. A route therefore rejects unknown keys, unless it only reads or its description is
  * marked "tolerant". Those routes ignore them with a warning. */
 #include <string.h>
@@ -18,12 +18,10 @@ static bool prefers_strict(const struct http_request *req)
     return false;
 }
 
-static bool tolerates_unknown(const struct http_request *req, const char *key)
+static bool tolerates_unknown(const struct http_request *req)
 {
-    if (req->method == HTTP_M_GET || req->method == HTTP_M_HEAD)
-        return true;
-    /* Other routes have dry runs, and a request for one must never change anything. */
-    return json_flag_at(req->call->description, "tolerant") && strcmp(key, "dry_run") != 0;
+    return req->method == HTTP_M_GET || req->method == HTTP_M_HEAD ||
+           json_flag_at(req->call->description, "tolerant");
 }
 
 /* Improves the message if the key belongs in the other part of the request. */
@@ -47,7 +45,7 @@ bool input_may_ignore(struct schema_check *check, const struct schema_member *me
         fail(&check->why, ERR_BAD_REQUEST, "'%.60s' is given more than once", member->key);
     if (!is_known && strcmp(check->field, member->key) == 0)
         misplaced_key_explain(c, member->key);
-    if (prefers_strict(c->req) || (!is_known && !tolerates_unknown(c->req, member->key)))
+    if (prefers_strict(c->req) || (!is_known && !tolerates_unknown(c->req)))
         return false;
     reply_warn(c->req, "%s: %s", is_repeated ? "only the first value is used" : "ignored", check->why.text);
     return true;

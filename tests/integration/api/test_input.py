@@ -17,13 +17,10 @@ STRICT = {"Prefer": "handling=strict"}
 VALUES = {"string": "text", "integer": 7, "number": 1.5, "boolean": True, "array": [[]], "object": {"a": {}}}
 # RFC 8693 demands that its form ignores unknown keys, an upload is not JSON, and a scan is CycloneDX.
 OWN_BODY = ("auth_exchange_post", "artifacts_put", "components_post", "scans_put")
-# Apart from reads, only these ignore an unknown key. None of them deletes or grants anything.
+# Apart from reads, only these ignore an unknown key. They sign a user in, or change nothing.
 TOLERANT = {
     "auth_token_post", "auth_exchange_post", "auth_refresh_post", "auth_callback_post", "devices_post",
-    "devices_token_post", "mfa_enrol_post", "mfa_confirm_post",
-    "read_only_put", "cluster_transfer_post", "cluster_upgrade_hold_post", "backups_verify_post",
-    "remotes_test_post", "providers_test", "affected_post", "markdown_post", "search_reindex_post",
-    "webhooks_test_post", "webhooks_retry_post", "packages_yank_post", "packages_status_put",
+    "devices_token_post", "remotes_test_post", "providers_test", "affected_post", "markdown_post",
 }
 
 
@@ -93,7 +90,7 @@ class Trial:
         content = self.operation.get("requestBody", {}).get("content", {})
         schema = resolved(self.document, content.get("application/json", {}).get("schema", {}))
         if "dry_run" not in schema.get("properties", {}):
-            self.refuses("dry_run", body=body | {"dry_run": True})
+            self.refuses("dry_run", body=body | {"dry_run": True}, headers=self.if_tolerant)
         for key, member in schema.get("properties", {}).items():
             member = resolved(self.document, member)
             if not member.get("readOnly") and key != "permissions":  # a role's body may be the permissions
@@ -121,7 +118,7 @@ def test_wrong_input_is_named_and_changes_nothing(server, document, route):
         prepared = server.audit()[0]["seq"]
         trial.try_query()
         if route.method != "GET":
-            trial.refuses("dry_run", query="dry_run=yes")
+            trial.refuses("dry_run", query="dry_run=yes", headers=trial.if_tolerant)
             trial.try_empty_names()
             if route.handler not in OWN_BODY:
                 trial.try_body()
@@ -192,6 +189,9 @@ def test_a_listed_rate_limit_can_be_sent_back(server):
     ("DELETE", "/repositories/open-file?delete_files=false", None, "delete_files"),
     ("POST", "/auth/token/generate", {"allowedRepositories": ["open-file"]}, "allowedRepositories"),
     ("POST", "/retention?repository=open-file", None, "repository"),
+    ("POST", "/cluster/transfer", {"idd": 2}, "idd"),
+    ("PUT", "/read-only", {"dryRun": True}, "dryRun"),
+    ("PUT", "/read-only", {"repository": "open-file"}, "repository"),
     *[("POST", "/auth-providers", {"type": "oidc", "config": {key: value}}, f"config.{key}{place}")
       for key, value, place in (("callback-urls", [7], "[0]"), ("group-roles", {"g": 7}, ".g"),
                                 ("group-roles", ["g"], "[0]"), ("group-roles", [{"g": [[]]}], "[0].g[0]"))],
