@@ -2,6 +2,8 @@
 /* /old-server: the registry that checks the first password of users who have moved in, and until when. */
 #include "pantera/auth/old_server.h"
 
+#include <string.h>
+
 #include "api/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
@@ -49,6 +51,17 @@ static void period_save(struct http_request *req, json_t *patch)
                 api_done_204);
 }
 
+/* GET shows when the period ends, but not its length. Sending that response back must not restart it. */
+static void period_keep(struct http_request *req)
+{
+    const json_t *setting = json_in(&req->arena, setting_get(worker_of(req)->reader, OLD_SERVER_SETTING));
+
+    if (strcmp(json_get_text(setting, "url"), json_get_text(req->call->body, "url")) == 0)
+        reply_done(req, 204, NULL);
+    else
+        reply_fail_input(req, "period", "'period' is required to set a new 'url'");
+}
+
 void old_server_put(struct http_request *req)
 {
     json_t *body = req->call->body;
@@ -56,7 +69,9 @@ void old_server_put(struct http_request *req)
     struct client_url url;
     int64_t period_ms;
 
-    if (client_url(&req->arena, NULL, json_get_text(body, "url"), &url, &why))
+    if (!json_object_get(body, "period"))
+        period_keep(req);
+    else if (client_url(&req->arena, NULL, json_get_text(body, "url"), &url, &why))
         reply_fail_input(req, "url", "'url' must be an http or https URL without a user name");
     else if (typed_duration_check("period", json_get_text(body, "period"), 1000, LIMIT_OLD_SERVER_MS,
                                   &period_ms, &why))

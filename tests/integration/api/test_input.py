@@ -140,8 +140,8 @@ def test_wrong_input_is_named_and_changes_nothing(server, document, route):
 
 READABLE = {route.pattern for route in ROUTES if route.method == "GET"}
 # Their GET returns something other than the document that they write, such as a preview or a list.
-NOT_A_DOCUMENT = ("artifacts_put", "devices_put", "old_server_put", "properties_patch", "read_only_put",
-                  "repositories_move", "scans_put")
+NOT_A_DOCUMENT = ("artifacts_put", "devices_put", "properties_patch", "read_only_put", "repositories_move",
+                  "scans_put")
 
 
 @pytest.mark.parametrize("route", [
@@ -158,6 +158,29 @@ def test_what_a_get_returns_can_be_sent_back(server, document, route):
         assert response.status < 300, response.body
     finally:
         tidy_up(given, server.audit(first))
+
+
+def test_sending_the_old_server_back_keeps_its_period(make_node):
+    admin, path, url = make_node().admin(), "/old-server", "http://127.0.0.1:9/"
+    admin.must("PUT", path, admin.must("GET", path))
+    assert admin.api("PUT", path, {"url": url}).status == 400
+    admin.must("PUT", path, {"url": url, "period": "1d"})
+    shown = admin.must("GET", path)
+    admin.must("PUT", path, shown)
+    assert admin.must("GET", path) == shown
+    admin.must("DELETE", path)
+    admin.must("PUT", path, shown)
+    assert not admin.must("GET", path)["active"]
+
+
+def test_a_provider_can_be_sent_back_to_its_toggle(make_node):
+    admin = make_node().admin()
+    config = {"url": "ldaps://127.0.0.1:9", "user-base": "dc=example"}
+    made = admin.must("POST", "/auth-providers", {"type": "ldap", "config": config})
+    path = f"/auth-providers/{made['id']}"
+    disabled = admin.must("GET", path) | {"enabled": False}
+    admin.must("PUT", f"{path}/toggle", disabled)
+    assert admin.must("GET", path) == disabled
 
 
 def test_a_listed_rate_limit_can_be_sent_back(server):
