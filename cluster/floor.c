@@ -27,8 +27,8 @@ enum err floor_start_check(struct cluster *c, struct why *why)
     if (c->options->upgrade_hold && decision.in_use)
         return fail(why, ERR_CONFLICT,
                     "this data has version %s, but " PANTERA_VERSION " can only hold an upgrade from %s. "
-                    "Upgrade to that release first, or unset PANTERA_NODE_UPGRADE_HOLD to upgrade without "
-                    "a rollback",
+                    "Run that release on all nodes first, and then `pantera cluster upgrade finalize`. "
+                    "Or stop all nodes, and unset PANTERA_NODE_UPGRADE_HOLD to upgrade without a rollback",
                     own, previous);
     return OK;
 }
@@ -44,6 +44,34 @@ bool floor_peer_check(struct cluster *c, struct peer *p, const struct hello *h)
         "node %d runs %s, but a rolling upgrade to " PANTERA_VERSION " must start from %s. "
         "Either upgrade all nodes to %s first, or stop all nodes and start them with " PANTERA_VERSION,
         h->id, release_for_schema(h->schema_known), previous, previous);
+}
+
+/* --- beside nodes of the previous release, whose own upgrade is not finished --- */
+
+static const struct peer *previous_release_voter(struct cluster *c)
+{
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
+        if (peer_is_voter(c, p) && voter_answers(c, p->id) && p->hello.schema_known < meta_schema_known())
+            return p;
+    return NULL;
+}
+
+/* Such nodes can serve below the floor, but only if one of them leads. */
+static void previous_release_yield_to(struct cluster *c, const struct peer *p)
+{
+    uint64_t now_us = clock_mono_us();
+
+    if (now_us >= c->floor.report_at_us) {
+        log_warn("cluster",
+                 "this node cannot serve, because the cluster has not finished its upgrade to %s. Start the "
+                 "node with that release again, and see `pantera cluster status` for what remains to be done",
+                 release_for_schema(SCHEMA_FLOOR));
+        c->floor.report_at_us = now_us + REPORT_EVERY_US;
+    }
+    if (c->leader && now_us >= c->floor.retry_at_us) {
+        handover_begin(c, p->id);
+        c->floor.retry_at_us = now_us + RETRY_US;
+    }
 }
 
 /* --- finishing the rewrites --- */
@@ -73,12 +101,10 @@ static void progress_report(struct cluster *c)
     c->floor.report_at_us = clock_mono_us() + REPORT_EVERY_US;
 }
 
-void floor_step(struct cluster *c)
+static void rewrites_step(struct cluster *c)
 {
     struct floor *f = &c->floor;
 
-    if (!c->replica.is_below_floor || c->replica.schema < SCHEMA_FLOOR || c->stopping)
-        return;
     if (clock_mono_us() >= f->report_at_us)
         progress_report(c);
     if (!c->leader || f->is_proposing || clock_mono_us() < f->retry_at_us)
@@ -88,4 +114,15 @@ void floor_step(struct cluster *c)
         .op = REWRITE_OP, .args = json_object(), .home = &c->loop, .on_done = on_rewritten
     };
     cluster_propose(c, &f->step);
+}
+
+void floor_step(struct cluster *c)
+{
+    if (!c->replica.is_below_floor || c->replica.schema == 0 || c->stopping)
+        return;
+    const struct peer *older = previous_release_voter(c);
+    if (older)
+        previous_release_yield_to(c, older);
+    else if (c->replica.schema == SCHEMA_FLOOR)
+        rewrites_step(c);
 }

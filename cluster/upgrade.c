@@ -72,11 +72,12 @@ static void target_find(struct cluster *c, struct obstacles *found)
         }
 }
 
-/* Below the floor, the cluster could not serve the command that removes a lost node. A new cluster waits for
- * all its nodes, because it may then migrate further. */
-static int away_allows(int schema)
+/* Below the floor, the cluster could not serve the command that removes a lost node, so it does not wait for
+ * one. It does wait for a node that is up but was rejected for its age, whose operator may want to go back.
+ * A new cluster waits for all its nodes, because it may then migrate further. */
+static int away_allows(const struct peer *p, int schema)
 {
-    return schema > 0 && schema < SCHEMA_FLOOR ? SCHEMA_FLOOR : schema;
+    return !p->up && schema > 0 && schema < SCHEMA_FLOOR ? SCHEMA_FLOOR : schema;
 }
 
 /* Nodes come before holds, because the operator must see to them first. */
@@ -96,7 +97,7 @@ static void obstacles_find(struct cluster *c, struct obstacles *ret)
         if (!peer_counts(c, p))
             continue;
         if (!p->greeted || !p->up)
-            obstacle_add(ret, OBSTACLE_AWAY, p->id, away_allows(schema));
+            obstacle_add(ret, OBSTACLE_AWAY, p->id, away_allows(p, schema));
         else if (p->hello.schema_known < ret->target)
             obstacle_add(ret, OBSTACLE_OLDER, p->id, p->hello.schema_known);
         if (p->hello.upgrade_hold && !holding_node)

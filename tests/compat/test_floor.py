@@ -21,6 +21,7 @@ from upgrades import (
     wait_state,
 )
 
+SCHEMA = "SELECT value FROM local_state WHERE name = 'schema'"
 COPIES = 20000
 COPY_THE_FILE = f"""
 WITH RECURSIVE numbers (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM numbers WHERE n < {COPIES})
@@ -111,6 +112,51 @@ def test_a_rolling_upgrade_from_an_older_release_stops_at_the_first_node(make_cl
     assert first.admin().get("/files/meanwhile").body == third.admin().get("/files/meanwhile").body
 
 
+def test_nothing_is_migrated_while_a_node_of_an_older_release_runs(make_cluster):
+    *upgraded, old = old_cluster(make_cluster, "0.7.0").nodes
+    schema = select(old, SCHEMA)
+    for node in upgraded:
+        assert node.stop() == 0
+        node.program = TODAY
+        node.start(wait=False)
+    advice = f"node {old.id} runs 0.7.0, but a rolling upgrade to".encode()
+    wait_until("a new node leads", lambda: any(b"leader of term" in node.log().partition(advice)[2]
+                                               for node in upgraded))
+    for node in upgraded:
+        assert node.client().repo("GET", "/files/old").status == 503
+        assert select(node, SCHEMA) == schema
+
+    assert old.stop() == 0
+    for node in upgraded:
+        node.wait_ready()
+        assert node.admin().get("/files/old").body == b"old"
+
+
+def test_the_previous_release_keeps_serving_until_its_own_upgrade_is_finalized(make_cluster):
+    nodes = first, second, third = old_cluster(make_cluster, "0.7.0").nodes
+    for node in nodes:
+        replace(node, PREVIOUS.program, hold=True)
+    admin = first.admin()
+    wait_state(admin, "held")
+    assert third.stop() == 0
+    del third.env[HOLD_VARIABLE]
+    third.program = TODAY
+    third.start(wait=False)
+    wait_until("the reason", lambda: b"has not finished its upgrade" in third.log())
+
+    terms = third.log().count(b"leader of term")
+    wait_until("a transfer", lambda: admin.api("POST", "/cluster/transfer", {"id": third.id})
+               and third.log().count(b"leader of term") > terms)
+    wait_until("the others serve", lambda: admin.repo("PUT", "/files/meanwhile", b"meanwhile").status == 201)
+    assert not third.is_ready()
+
+    replace(third, PREVIOUS.program)
+    wait_state(admin, "held")
+    admin.must("POST", "/cluster/upgrade/finalize")
+    replace(third, TODAY)
+    assert third.admin().get("/files/meanwhile").body == second.admin().get("/files/meanwhile").body
+
+
 def test_the_first_response_already_counts_all_old_files(make_node):
     node = make_node(start=False)
     run_release(node, "0.4.0")
@@ -137,7 +183,7 @@ def test_nothing_is_served_or_migrated_until_the_earlier_rewrites_are_finished(m
     admin.close()
     assert not node.is_ready() and admin.repo("GET", "/files/old").status == 503
     assert admin.repo("PUT", "/files/new", b"new").status == 503
-    assert select(node, "SELECT value FROM local_state WHERE name = 'schema'") == [(PREVIOUS.schema,)]
+    assert select(node, SCHEMA) == [(PREVIOUS.schema,)]
 
     assert node.stop() == 0
     edit_replica(node, "INSERT INTO setting (name, value, updated_ms) VALUES ('go on', 'true', 0)")
