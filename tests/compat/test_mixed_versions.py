@@ -7,10 +7,12 @@ import sqlite3
 
 import pytest
 
+from backup_site import BackupSite
 from backups import back_up, folder_storage, wait_job
 from command_line import FAILED, NOT_FOUND, USAGE, Cli
 from membership import members
 from pantera import ROOT, figure, figure_of, wait_until
+from shipping import moment, wait_shipped
 from upgrades import (
     HOLD_VARIABLE,
     PREVIOUS,
@@ -178,6 +180,25 @@ def test_a_newer_backup_does_not_end_a_hold(held_node, make_node, tmp_path):
     row = wait_job([held_node], job["id"], admin.authorization)
     assert row["state"] == "failed" and "finish upgrading the cluster first" in row["message"], row
     assert settled_schema(admin) == PREVIOUS.schema
+
+
+def test_a_restore_keeps_the_hold_and_its_rollback(held_node, make_node, tmp_path):
+    first = BackupSite(held_node, tmp_path / "backups")
+    first.admin.put("/files/old", b"old")
+    kept, removed = (first.admin.must("POST", "/exceptions", {"subject": name, "reason": "ours"})["id"]
+                     for name in ("kept", "removed"))
+    first.admin.must("PUT", "/settings/backup", {"period": "1h", "storage": "backups"})
+    wait_shipped(first.admin)
+    time = moment()
+    first.admin.must("DELETE", f"/exceptions/{removed}")
+    wait_shipped(first.admin)
+
+    new = BackupSite(make_node(env={HOLD_VARIABLE: "true"}), first.backups)
+    new.restore(first, "--time", time)
+    assert wait_state(new.admin, "held")["schema"] == PREVIOUS.schema
+    replace(new.node, PREVIOUS.program)
+    assert new.admin.get("/files/old").body == b"old"
+    assert [item["id"] for item in new.admin.must("GET", "/exceptions")["items"]] == [kept]
 
 
 def migrated(rows):

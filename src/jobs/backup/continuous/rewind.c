@@ -242,11 +242,6 @@ static enum err next_line_check(const struct rewind *r, const struct walk *w, st
     return OK;
 }
 
-static enum err state_migrate(const struct rewind *r, const char *path, struct why *why)
-{
-    return meta_copy_migrate(path, meta_reader_schema(r->job->worker.reader), why);
-}
-
 /* The file has the base already. */
 static enum err log_replay(struct rewind *r, const struct backup_entry *base, int64_t until_ms,
                            const char *path, struct walk *ret, struct why *why)
@@ -260,7 +255,7 @@ static enum err log_replay(struct rewind *r, const struct backup_entry *base, in
                           .replay = replay_open(path) };
     enum err e = walk_line(ret, why);
     replay_close(ret->replay);
-    if (state_migrate(r, path, why) != OK)
+    if (meta_copy_migrate(path, SCHEMA_FLOOR, why) != OK)
         return ERR_INTERNAL; /* not a fault of the log, which the callers could live with */
     if (ret->key)
         r->key_id = ret->key->id;
@@ -471,8 +466,8 @@ enum err rewind_build(struct rewind *r, const char *path, struct why *why)
         job_lose(r->job, "the changes after %s, because the log cannot be decrypted without cluster.key",
                  r->backup->name);
     }
-    if (e == OK)
-        e = state_migrate(r, path, why);
+    if (e == OK) /* The leader migrates further, unless the upgrade is on hold. */
+        e = meta_copy_migrate(path, SCHEMA_FLOOR, why);
     if (e || is_newest || !newest)
         return e;
     return compare_with_newest(r, path, why);
