@@ -75,9 +75,6 @@ void retention_get(struct http_request *req)
     if (!repo)
         return;
     group_warn_of_members(req, repo);
-    if (rules && meta_reader_schema(worker_of(req)->reader) < meta_schema_known())
-        reply_warn(req, "until the upgrade is finalized, saved rules can delete more than this preview of "
-                        "unsaved rules shows. Read the preview again after you have saved them");
     marker = marker ? base64_decode(&req->arena, marker, strlen(marker), &size) : "";
     if (!marker)
         reply_fail_input(req, "marker", "invalid 'marker'; use the value from the previous page");

@@ -14,7 +14,7 @@ from oci import make_group, make_repo, push_blob, push_image
 from pantera import wait_until
 from replicas import select
 from retention_site import import_aged
-from upgrades import TODAY, replace, run_release, wait_state
+from upgrades import TODAY, make_leader, replace, run_previous, run_release, wait_state
 
 
 def column(node, query):
@@ -293,8 +293,6 @@ def test_rules_that_are_saved_during_a_hold_keep_their_meaning(make_node):
     step = {"method": "PUT", "path": "/repositories/files", "body": document}
     (planned,) = node.admin().must("POST", "/config/plan", {"steps": [[step]]})["answers"]
     assert planned["status"] == 200, planned
-    draft = quote(json.dumps([REVIEWS]))
-    assert "finalized" in str(node.admin().must("GET", f"/repositories/images/retention?rules={draft}"))
     refused = node.admin().api("PATCH", "/repositories/images",
                                {"repo": {"retention": [REVIEWS | {"match_on": "paths"}]}})
     assert refused.status >= 400 and b"0.9.0" in refused.body
@@ -303,3 +301,75 @@ def test_rules_that_are_saved_during_a_hold_keep_their_meaning(make_node):
         assert going_tags(node, "images") == {"app/_tags/pr-1"}
         assert previewed(node, ["files"]) == {("files", "nightly/tool.sh")}
     assert left_by_run(node) == {"pr-tools/_tags/1", "releases/tool.sh", "imported.sh"}
+
+
+def preview_and_save(node, repo, *rules):
+    """Checks that the draft and the saved rules agree. Returns the paths to delete, and the warnings."""
+    admin, path = node.admin(), f"/repositories/{repo}"
+    draft = admin.must("GET", f"{path}/retention?rules={quote(json.dumps(rules))}")
+    answer = admin.must("PATCH", path, {"repo": {"retention": rules}}) or {}
+    saved = admin.must("GET", f"{path}/retention")
+    assert (draft["items"], draft["kept"]) == (saved["items"], saved["kept"])
+    assert draft["warnings"] == answer.get("warnings", []) == saved["warnings"]
+    advice = draft["warnings"] + [row["reason"] for row in draft["kept"]]
+    assert all("finalized" in text for text in advice if any(key in text for key in NEW_KEYS)), advice
+    return {row["path"] for row in draft["items"] if row["version"] or repo == "files"}, draft["warnings"]
+
+
+def test_drafts_of_image_rules_agree_with_the_saved_rules_during_a_hold(make_node):
+    node = node_of(make_node, "0.5.0")
+    reviews_create(node, "old")
+    switch(node, "0.8.0")
+    reviews_create(node, "new")
+    save(node, "new")
+    age(node)
+
+    switch(node, TODAY, hold=True)
+    assert preview_and_save(node, "new", REVIEWS) == ({"app/_tags/pr-1"}, [])
+    protection = {"protect": True, "match": "pr-*"}
+    assert preview_and_save(node, "new", {"older_than": "5d"}, protection) == ({"pr-tools/_tags/1"}, [])
+    assert preview_and_save(node, "old", REVIEWS | {"older_than": "6d"}) == ({"pr-tools/_tags/1"}, [])
+    for release in ("0.8.0", TODAY):
+        switch(node, release)
+        assert going_tags(node, "old") == going_tags(node, "new") == {"pr-tools/_tags/1"}
+
+
+def test_drafts_of_file_rules_agree_with_the_saved_rules_during_a_hold(make_node):
+    node = node_of(make_node, "0.8.0")
+    rule, by_path = {"older_than": "5d"}, {"older_than": "5d", "packages": ["notes/*"]}
+    node.admin().put_repo("files")
+    node.admin().put("/files/notes/today.txt", b"x")
+    import_aged(node.admin(), "files", "imported.sh", 50)
+    save(node, "files", rule, by_path)
+    age(node)
+
+    switch(node, TODAY, hold=True)
+    assert preview_and_save(node, "files", by_path, rule) == ({"notes/today.txt", "imported.sh"}, [])
+    assert preview_and_save(node, "files", rule | {"except": ["notes/*"]}) == ({"imported.sh"}, [])
+    switch(node, "0.8.0")
+    save(node, "files")
+
+    switch(node, TODAY, hold=True)
+    going, warnings = preview_and_save(node, "files", rule, by_path)
+    assert going == {"notes/today.txt"}
+    assert "include_imported" in str(warnings) and "package_paths" in str(warnings)
+    for release in ("0.8.0", TODAY):
+        switch(node, release)
+        assert previewed(node, ["files"]) == {("files", "notes/today.txt")}
+
+
+def test_a_new_rule_gets_a_warning_while_a_node_of_0_8_could_save_it(make_cluster):
+    first, *others = make_cluster(prepare=run_previous).nodes
+    admin, rules = first.admin(), [{"older_than": "5d"}]
+    admin.put_repo("files")
+    draft = f"/repositories/files/retention?rules={quote(json.dumps(rules))}"
+    replace(first, TODAY, hold=True)
+    make_leader(admin, others[0])
+    assert "0.8.0" in str(admin.must("GET", draft)["warnings"])
+    assert "0.8.0" in str(admin.must("PATCH", "/repositories/files", {"repo": {"retention": rules}}))
+    assert admin.must("GET", draft)["warnings"] == []
+
+    admin.must("PATCH", "/repositories/files", {"repo": {"retention": []}})
+    for node in others:
+        replace(node, TODAY, hold=True)
+    wait_until("no warning", lambda: admin.api("GET", draft).json().get("warnings") == [])

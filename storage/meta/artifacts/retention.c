@@ -240,7 +240,10 @@ const struct retention *retention_with(struct meta_reader *r, struct arena *a, c
         !(config = json_loads(repository_config_in_effect(r, a, &row), 0, NULL)))
         return NULL;
     arena_on_release(a, json_release, config); /* the rules borrow its strings */
-    rules = draft ? draft : json_object_get(json_object_get(config, "repo"), "retention");
+    t->repo_id = row.id;
+    t->type = row.type;
+    rules = draft ? spelled_out_draft(r, a, t, draft)
+                  : json_object_get(json_object_get(config, "repo"), "retention");
     if (json_array_size(rules) == 0)
         return NULL;
     text = json_dumps(rules, JSON_COMPACT | JSON_SORT_KEYS);
@@ -248,11 +251,10 @@ const struct retention *retention_with(struct meta_reader *r, struct arena *a, c
     t->settings = repo_settings_of(a, config);
     t->text = arena_printf(a, "%d %s", RULES_MEANING, text);
     free(text);
-    t->repo_id = row.id;
     t->given = rules;
     t->keeping = t;
     t->repo = row.name;
-    t->type = row.type;
+    t->key_condition = spelled_out_key_condition(r);
     retention_rules_load(a, rules, t);
     t->noted_ms = noted_since(r);
     t->folder = type_is_proxy(row.type) ? "" : type_versions(row.type); /* what goes is fetched again */

@@ -18,6 +18,7 @@
 #include "pantera/meta/repositories/identity.h"
 #include "pantera/meta/repositories/image_type.h"
 #include "storage/meta/artifacts/retention_internal.h"
+#include "storage/meta/repositories/spelled_out.h"
 #include "storage/meta/sql.h"
 
 enum { SEARCH_BUDGET = 300000 }; /* files read, plus patterns tried */
@@ -305,7 +306,10 @@ static const char *mismatch_text(const struct search *s, const struct probe *pro
     if (type_is_proxy(type) && type_has_images(type))
         return "matches nothing in this repository. A proxy's rules apply to layers, not to tags";
     if (probe->kind == PROBE_PACKAGES && type_names_paths(type) && !probe->rule->matches_package_paths)
-        return "matches no file name in this repository. To match paths too, add \"package_paths\": true";
+        return arena_printf(
+            s->arena,
+            "matches no file name in this repository. To match paths too, add \"package_paths\": true%s",
+            s->rules.key_condition);
     if (!example)
         return "matches nothing in this repository. " WILDCARDS_HINT;
     return arena_printf(s->arena,
@@ -368,8 +372,10 @@ static void rule_report(struct search *s, unsigned k)
                           rule->match));
     if (s->has_imported_files && !rule->protects && !json_object_get(given, "include_imported"))
         warn(s, rule,
-             "it keeps this repository's imported versions. To delete them too, add \"include_imported\": "
-             "true");
+             arena_printf(s->arena,
+                          "it keeps this repository's imported versions. To delete them too, add "
+                          "\"include_imported\": true%s",
+                          s->rules.key_condition));
     if (rule->tagging == TAGGING_UNTAGGED && !type_has_parts(rule->type))
         warn(s, rule, "untagged matches nothing, because it applies only to hosted images");
     selection_report(s, rule, &s->selections[k]);
@@ -387,14 +393,17 @@ void retention_advise(struct meta_reader *r, struct arena *a, const char *repo, 
 {
     struct search s = { .reader = r,
                         .arena = a,
-                        .rules = { .repo = repo, .type = type, .folder = "", .given = rules },
+                        .rules = { .repo = repo, .type = type, .folder = "" },
                         .budget = SEARCH_BUDGET,
                         .warnings = warnings };
     struct repository_row row;
 
     if (repository_get(r, a, repo, &row) == OK)
         s.rules.repo_id = row.id;
-    retention_rules_load(a, rules, &s.rules);
+    s.rules.given = spelled_out_draft(r, a, &s.rules, rules);
+    s.rules.key_condition = spelled_out_key_condition(r);
+    spelled_out_warn(r, a, &s.rules, warnings);
+    retention_rules_load(a, s.rules.given, &s.rules);
     s.has_imported_files =
         sql_exists(r,
                    "SELECT 1 FROM (SELECT origin_ms FROM artifact WHERE repo_id = ? LIMIT ?) "

@@ -158,8 +158,8 @@ static const char *among_newest_text(struct arena *a, const struct retention_rul
 }
 
 /* NULL: the rule has nothing to say about it. */
-static const char *miss_text(struct arena *a, enum miss miss, const struct retention_rule *rule,
-                             const struct retention_facts *f)
+static const char *miss_text(struct arena *a, const struct retention *t, enum miss miss,
+                             const struct retention_rule *rule, const struct retention_facts *f)
 {
     switch (miss) {
     case MISS_NONE:
@@ -173,7 +173,10 @@ static const char *miss_text(struct arena *a, enum miss miss, const struct reten
     case MISS_UNTAGGED_RECENTLY: return arena_printf(a, "had a tag within %s", rule->older_than);
     case MISS_USED: return arena_printf(a, "may have been used within %s", rule->unused_for);
     case MISS_IMPORTED:
-        return "it was imported. To delete imported versions too, add \"include_imported\": true to the rule";
+        return arena_printf(
+            a,
+            "it was imported. To delete imported versions too, add \"include_imported\": true to the rule%s",
+            t->key_condition);
     case MISS_ORDER_UNKNOWN:
         return arena_printf(a,
                             "may be among the newest %lld: the order is unknown, because publication dates "
@@ -207,7 +210,7 @@ const char *retention_reprieve(struct arena *a, const struct retention *t, const
         if (miss != MISS_NONE && miss < MISS_IMPORTED)
             continue;
         const char *protection = protection_text(a, t, f);
-        return protection ? protection : miss_text(a, miss, &t->rules[i], f);
+        return protection ? protection : miss_text(a, t, miss, &t->rules[i], f);
     }
     return NULL;
 }
@@ -227,7 +230,7 @@ const char *retention_objection(struct arena *a, const struct retention *t, cons
     if (protection)
         return protection;
     for (const struct retention_rule *rule = t->rules; rule < t->rules + t->count; rule++) {
-        const char *objection = miss_text(a, rule_miss(t, rule, f, now_ms), rule, f);
+        const char *objection = miss_text(a, t, rule_miss(t, rule, f, now_ms), rule, f);
         if (objection)
             strbuf_printf(&text, "%s%s", text.length ? ", " : "", objection);
     }

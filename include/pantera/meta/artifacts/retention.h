@@ -58,6 +58,7 @@ struct retention {
     const struct repo_settings *settings; /* of the repository; NULL if there are no rules */
     const json_t *given;                  /* the rules as they were written, also the suspended ones */
     const struct retention *keeping;      /* the rules that keep earlier builds of tags; or NULL */
+    const char *key_condition; /* for advice: when new keys can be added; see spelled_out_key_condition */
     struct retention_rule rules[RETENTION_RULES];
     unsigned count;
     const char *warnings[RETENTION_RULES]; /* one for each stored rule that is suspended */
