@@ -206,7 +206,6 @@ int cli_job_started(struct cli *cli, const char *path, json_t *body);
 
 /* --- server_version.c --- */
 
-bool cli_server_predates(struct cli *cli, const char *release); /* false if the version is unknown */
-bool cli_server_is_supported(struct cli *cli);                  /* false: the reason has been printed */
+bool cli_server_is_supported(struct cli *cli); /* false: the reason has been printed */
 
 #endif

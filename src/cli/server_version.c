@@ -7,8 +7,8 @@
 #include "pantera/base/release.h"
 #include "src/cli/cli.h"
 
-/* The OpenAPI document needs no sign-in, and every release has it. */
-bool cli_server_predates(struct cli *cli, const char *release)
+/* The OpenAPI document needs no sign-in, and every release has it. False if the version is unknown. */
+static bool server_predates(struct cli *cli, const char *release)
 {
     if (!cli->server_version) {
         struct cli_request r = { .method = "GET", .path = "/openapi.json", .quiet = true };
@@ -22,7 +22,7 @@ bool cli_server_is_supported(struct cli *cli)
 {
     const char *oldest = release_for_schema(SCHEMA_FLOOR);
 
-    if (!cli_server_predates(cli, oldest))
+    if (!server_predates(cli, oldest))
         return true;
     if (!cli->has_reported_version)
         cli_say_tamed(

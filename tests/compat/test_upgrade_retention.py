@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """An upgrade never makes a retention rule delete more."""
+import contextlib
 import itertools
 import json
 import random
@@ -11,6 +12,7 @@ from backups import run_retention
 from compat_releases import RELEASES
 from fake_clock import backdate, stopped_replica
 from oci import make_group, make_repo, push_blob, push_image
+from old_servers import Nexus, Operator
 from pantera import wait_until
 from replicas import select
 from retention_site import import_aged
@@ -373,3 +375,32 @@ def test_a_new_rule_gets_a_warning_while_a_node_of_0_8_could_save_it(make_cluste
     for node in others:
         replace(node, TODAY, hold=True)
     wait_until("no warning", lambda: admin.api("GET", draft).json().get("warnings") == [])
+
+
+class NexusWithCleanup(Nexus):
+    def answer(self, request):
+        if request.route.endswith("/cleanup-policies"):
+            return 200, [{"name": "old", "criteriaLastBlobUpdated": 30}]
+        return super().answer(request)
+
+
+def test_a_cleanup_policy_of_nexus_is_migrated_during_a_hold(make_node, tmp_path):
+    node = node_of(make_node, "0.8.0")
+    switch(node, TODAY, hold=True)
+    pantera = Operator(node, tmp_path)
+    with contextlib.closing(NexusWithCleanup()) as old:
+        old.repository("raw", "hosted", "raw", cleanup={"policyNames": ["old"]})
+        assert '"include_imported": true' in pantera.move(old)
+        assert node.admin().must("GET", "/repositories/raw")["repo"]["retention"] == [{"older_than": "30d"}]
+
+        switch(node, TODAY)
+        assert pantera.differences() == []
+        plan = pantera.plan()
+        plan["repositories"][0]["repo"]["retention"][0]["include_imported"] = True
+        pantera.edit(plan)
+        pantera("migrate", "run", "--replace")
+        assert pantera.differences() == []
+        shown = pantera("migrate", "nexus", old.url, "--source-user", "admin", "--force")
+        assert "include_imported" not in shown
+        (entry,) = pantera.plan()["repositories"]
+        assert entry["repo"]["retention"] == [{"older_than": "30d", "include_imported": True}]

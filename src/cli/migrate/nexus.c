@@ -61,8 +61,6 @@ static void cleanup_plan(struct migration *m, const json_t *old, const json_t *p
         json_array_foreach (policies, k, policy)
             if (!rule && json_equal(json_object_get(policy, "name"), name))
                 rule = retention_rule(policy, entry);
-        if (rule && !cli_server_predates(m->cli, "0.9.0")) /* In 0.8.0, every new rule includes them. */
-            json_object_set_new(rule, "include_imported", json_true());
         if (rule)
             json_array_append_new(rules, rule);
         else if (json_is_string(name))

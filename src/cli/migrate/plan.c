@@ -428,6 +428,33 @@ void plan_account(struct migration *m, const char *list, const char *name, const
 
 /* --- the whole plan --- */
 
+/* The old server's clean-up also applies to the files that we copy. A cluster accepts the key for that from
+ * version 0.9.0 on. `as_read` keeps the rules without it, so that an upgrade does not look like a change on
+ * the old server. */
+static void retention_include_imported(struct migration *m, const char *name, json_t *config)
+{
+    struct cli_request request = { .method = "GET", .path = "/cluster/view", .quiet = true };
+    const json_t *cluster = json_in(&m->cli->arena, cli_send(m->cli, &request));
+    const char *version = json_string_at(cluster, "version");
+    json_t *rule;
+    size_t i;
+
+    if (version && strverscmp(version, "0.9.0") < 0) {
+        /* As long as all nodes run 0.8.0, every new rule includes imported versions. */
+        if (strcmp(json_get_text(json_object_get(cluster, "upgrade"), "state"), "done") != 0)
+            plan_note(
+                m, "clean-up of migrated files in repository", name,
+                "Pantera is being upgraded, so the retention rules may keep the migrated files; after the "
+                "upgrade is finalized, add \"include_imported\": true to each rule in the plan, and run "
+                "`pantera migrate run --replace`");
+        return;
+    }
+    json_t *rules = json_deep_copy(json_object_get(config, "retention"));
+    json_array_foreach (rules, i, rule)
+        json_object_set_new(rule, "include_imported", json_true());
+    json_object_set_new(config, "retention", rules);
+}
+
 bool plan_translate(struct migration *m, json_t *source)
 {
     const char *name;
@@ -444,6 +471,8 @@ bool plan_translate(struct migration *m, json_t *source)
         json_t *config = json_object_get(value, "repo");
         name = json_get_text(value, "from");
         json_object_update(as_read(m, "repository", name), config);
+        if (json_object_get(config, "retention") && !m->rereads)
+            retention_include_imported(m, name, config);
         if (entry_is(value, "docker") && strcmp(json_get_text(config, "write_policy"), "once") == 0)
             plan_note(m, "cosign tags in repository", name,
                       "write_policy is set to 'once', so cosign cannot add a second signature or "
