@@ -16,7 +16,7 @@ from old_servers import Nexus, Operator
 from pantera import wait_until
 from replicas import select
 from retention_site import import_aged
-from upgrades import TODAY, make_leader, replace, run_previous, run_release, wait_state
+from upgrades import PREVIOUS, TODAY, make_leader, replace, run_previous, run_release, wait_state
 
 
 def column(node, query):
@@ -83,7 +83,8 @@ def run_daily(node):
 
 
 @pytest.mark.long
-def test_the_daily_run_leaves_a_day_to_read_the_preview(make_node):
+@pytest.mark.parametrize("held", [False, True])
+def test_the_daily_run_leaves_a_day_to_read_the_preview(make_node, held):
     node = make_node({"gc": {"interval": "100ms"}}, start=False)
     run_release(node, "0.4.0")
     admin = node.start().admin()
@@ -92,6 +93,11 @@ def test_the_daily_run_leaves_a_day_to_read_the_preview(make_node):
     wait_until("the cluster's time", lambda: "settled_ms" in column(node, "SELECT name FROM counter"))
     days_pass(node)
 
+    if held:
+        replace(node, PREVIOUS.program)
+        wait_state(node.admin(), "done")
+        replace(node, TODAY, hold=True)
+        run_daily(node)
     replace(node, TODAY)
     wait_state(node.admin(), "done")
     run_daily(node)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
@@ -442,6 +443,8 @@ bool retention_wanted(struct meta_reader *r)
 
 int64_t retention_waits_until(struct meta_reader *r, int64_t repo_id)
 {
+    if (spelled_out_wait_is_pending(r, repo_id))
+        return clock_wall_ms() + DAY_MS;
     struct sql *q = sql_read(r, "SELECT done_ms FROM retention WHERE repo_id = ? AND rules = ''");
 
     sql_bind(q, "i", repo_id);

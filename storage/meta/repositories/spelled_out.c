@@ -156,3 +156,13 @@ enum err spelled_out_restore_check(struct txn *t, int64_t repo_id, struct why *w
                 "this repository can be restored once the upgrade has converted its settings, so finish the "
                 "upgrade first: see `pantera cluster status`");
 }
+
+/* This has the condition of the rewrite "first retention of images". */
+bool spelled_out_wait_is_pending(struct meta_reader *r, int64_t repo_id)
+{
+    return sql_exists(r,
+                      "SELECT 1 FROM unspelled_repository WHERE id = ? AND type = 'docker' "
+                      "AND (SELECT value FROM counter WHERE name = 'retention_upgraded_ms') + 86400000 "
+                      "> (SELECT value FROM counter WHERE name = 'settled_ms')",
+                      repo_id);
+}

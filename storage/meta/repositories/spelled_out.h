@@ -20,5 +20,7 @@ void spelled_out_warn(struct meta_reader *r, struct arena *a, const struct reten
 void spelled_out_note_rules(struct txn *t, int64_t repo_id, const json_t *old_rules, const json_t *rules);
 /* CONFLICT: restoring this deleted repository now could change what its settings mean. */
 enum err spelled_out_restore_check(struct txn *t, int64_t repo_id, struct why *why);
+/* True if a rewrite is about to make the daily run of this repository wait for a day. */
+bool spelled_out_wait_is_pending(struct meta_reader *r, int64_t repo_id);
 
 #endif
