@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from command_line import FAILED, Cli
+from command_line import Cli
 from format_bench import WEEK, tarred
 from moving_names import date
 from osv_feeds import CRITICAL, import_records, osv_record
@@ -159,6 +159,6 @@ def test_todays_commands_work_with_the_previous_release(make_node, tmp_path):
     run_previous(node)
     cli = Cli(tmp_path, f"http://127.0.0.1:{node.start().api_port}").login()
     cli("allow", "CVE-2026-1", "--reason", "not reachable")
-    cli("config", "export", code=FAILED)  # It must not take the advisory for an exemption.
+    assert "exemptions" not in cli.json("config", "export")
     cli("exception", "remove", "a1")
     assert cli.json("exception", "list") == []

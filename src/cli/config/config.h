@@ -56,7 +56,8 @@ struct config_kind {
     bool immutable; /* it has neither GET nor PUT, so a change replaces it */
     bool has_secrets;
     struct config_link links[4];
-    void (*from_api)(json_t *listed); /* gives a listed item the keys of the document; or NULL */
+    /* Gives a listed item the keys of the document; or NULL. False: the item is of another kind. */
+    bool (*from_api)(json_t *listed);
     /* Only for sections that are lists: a name that is equal for all spellings. NULL: `why` has the
      * reason. */
     const char *(*identify)(struct arena *a, const json_t *value, struct why *why);
@@ -179,6 +180,9 @@ json_t *config_settings_schemas(struct config_run *run); /* by section */
 json_t *config_schema(struct config_run *run, const struct config_item *o, const json_t *value);
 bool config_schema_allows(const json_t *schema, const char *type);
 json_t *config_document_schema(struct config_run *run);
+/* False: the server's release has other routes for this kind of object. */
+bool config_server_manages(struct config_run *run, const struct config_kind *kind);
+void config_release_mismatch(struct config_run *run, const char *action); /* ends the command */
 
 /* --- files.c, values.c, secrets.c --- */
 void config_read(struct config_run *run, const json_t *paths);

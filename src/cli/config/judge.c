@@ -55,6 +55,9 @@ static json_t *step_describe(struct config_run *run, struct config_item *o)
 
     for (const struct config_write *w = writes.items; w < writes.items + writes.count; w++) {
         struct cli_request request = config_request(run, w->object, w->value, false);
+        if (w->object->kind == CONFIG_EXEMPTION &&
+            !config_server_manages(run, &config_kinds[CONFIG_EXEMPTION]))
+            config_release_mismatch(run, "change exemptions");
         json_array_append_new(requests, json_pack("{s:s, s:s, s:O*, s:s*}", "method", request.method, "path",
                                                   request.path, "body", config_body(run, w->object, w->value),
                                                   "if_match", etag));

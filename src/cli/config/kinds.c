@@ -45,14 +45,17 @@ static bool block_is_configuration(const json_t *listed)
 }
 
 /* An exemption is the API's exception of the kind `package`. The exemption 3 has the ID "p3". */
-static void exemption_from_api(json_t *listed)
+static bool exemption_from_api(json_t *listed)
 {
+    if (strcmp(json_get_text(listed, "kind"), "package") != 0)
+        return false;
     const char *version = json_string_at(listed, "version");
     json_int_t number = strtoll(json_get_text(listed, "id") + strlen("p"), NULL, 10);
 
     json_object_update_new(listed,
                            json_pack("{s:I, s:s, s:s}", "id", number, "package",
                                      json_get_text(listed, "subject"), "version", version ? version : "*"));
+    return true;
 }
 
 static void exemption_to_api(json_t *body)
@@ -222,7 +225,7 @@ const struct config_kind config_kinds[CONFIG_KINDS] = {
         .identify = block_identify, .is_configuration = block_is_configuration, .prepare = block_prepare,
     },
     [CONFIG_EXEMPTION] = {
-        "exemption", "exemptions", "exceptions", .list_query = "kind=package", .schema = "Exemption",
+        "exemption", "exemptions", "exceptions", .list_query = "kind=package",
         .paged = true, .by_id = true, .immutable = true,
         .defaults = "{\"repo\": null, \"version\": \"*\", \"expires\": null}",
         .links = { { "repo", .to = CONFIG_REPOSITORY } },

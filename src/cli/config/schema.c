@@ -88,15 +88,47 @@ static json_t *named_schema(struct config_run *run, const char *name)
     return schema_flatten(run, openapi_at(run, arena_printf(run->arena, "#/components/schemas/%s", name)), 0);
 }
 
+static const json_t *creating_operation(struct config_run *run, const struct config_kind *kind)
+{
+    const char *path =
+        arena_printf(run->arena, "/api/v1/%s%s", kind->collection, kind->by_id ? "" : "/{name}");
+
+    return json_object_get(json_object_get(openapi_at(run, "#/paths"), path), kind->by_id ? "post" : "put");
+}
+
+bool config_server_manages(struct config_run *run, const struct config_kind *kind)
+{
+    return json_object_get(creating_operation(run, kind), "x-object") != NULL;
+}
+
+void config_release_mismatch(struct config_run *run, const char *action)
+{
+    const char *version = json_get_text(openapi_at(run, "#/info"), "version");
+
+    if (run->failure)
+        return;
+    cli_say_tamed("cannot %s on a server that runs Pantera %.40s, so nothing was changed; use the `pantera` "
+                  "command of the server's release",
+                  action, version);
+    run->failure = CLI_FAILED;
+}
+
+/* No request has this form. This program translates it (kinds.c), so it uses its own schema. */
+static json_t *exemption_schema(struct config_run *run)
+{
+    const json_t *description = json_in(run->arena, api_description());
+
+    return schema_flatten(run, json_get_nested(description, "components.schemas.Exemption"), 0);
+}
+
 /* The body of the request that creates an object. */
 static json_t *kind_schema(struct config_run *run, const struct config_kind *kind)
 {
+    if (kind == &config_kinds[CONFIG_EXEMPTION])
+        return exemption_schema(run);
     if (kind->schema)
         return named_schema(run, kind->schema);
-    const char *path =
-        arena_printf(run->arena, "/api/v1/%s%s", kind->collection, kind->by_id ? "" : "/{name}");
-    const json_t *operation =
-        json_object_get(json_object_get(openapi_at(run, "#/paths"), path), kind->by_id ? "post" : "put");
+    const json_t *operation = creating_operation(run, kind);
     json_t *schema =
         schema_flatten(run, json_get_nested(operation, "requestBody.content.application/json.schema"), 0);
     json_t *properties = json_object_get(schema, "properties");

@@ -98,6 +98,8 @@ static int collection_list(struct config_run *run, enum config_kind_id id, int t
 {
     const struct config_kind *kind = &config_kinds[id];
     const char *member = kind->paged ? "items" : kind->list_member;
+    /* 0.8.0 cannot filter exceptions, and does not list them for api_config_permissions alone. */
+    bool is_unfiltered = id == CONFIG_EXEMPTION && !config_server_manages(run, kind);
     json_t *item;
     size_t i;
 
@@ -106,15 +108,15 @@ static int collection_list(struct config_run *run, enum config_kind_id id, int t
         strbuf_printf(&path, "/%s", kind->collection);
         if (kind->paged)
             strbuf_printf(&path, "?size=100&page=%d", page);
-        if (kind->list_query)
+        if (kind->list_query && !is_unfiltered)
             strbuf_printf(&path, "&%s", kind->list_query);
-        struct config_answer answer = get_tolerating(run, path.text, tolerated);
+        struct config_answer answer = get_tolerating(run, path.text, is_unfiltered ? 403 : tolerated);
+        if (is_unfiltered && answer.status == 403)
+            config_release_mismatch(run, "read exemptions with your permissions");
         json_t *items = member ? json_object_get(answer.body, member) : answer.body;
-        json_array_foreach (items, i, item) {
-            if (kind->from_api)
-                kind->from_api(item);
-            listed_add(run, id, item);
-        }
+        json_array_foreach (items, i, item)
+            if (!kind->from_api || kind->from_api(item))
+                listed_add(run, id, item);
         if (!json_is_true(json_object_get(answer.body, "hasMore")))
             return answer.status;
     }

@@ -4,6 +4,7 @@
 import json
 import os
 import random
+import re
 import select
 import socket
 
@@ -22,7 +23,7 @@ from config_site import (
     site,
 )
 
-from command_line import OK, USAGE, Cli
+from command_line import FAILED, NOT_FOUND, OK, USAGE, Cli
 from job_issuer import Issuer, trust_rule
 from pantera import binary
 from upgrades import PREVIOUS, replace, run_previous
@@ -347,22 +348,66 @@ def test_a_job_needs_both_the_rule_and_the_role(site):
 # --- the previous release ---
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("old", ["server", "cluster version", "command line"])
-def test_with_the_previous_release(make_node, tmp_path, between, old):
+@pytest.fixture(name="previous")
+def _previous(make_node, tmp_path, between):
     node = make_node({"http_client": {"allow_upstreams": ["127.0.0.0/8"]}}, start=False)
-    if old != "command line":
-        run_previous(node)
-    node.start()
-    if old == "cluster version":
-        replace(node, binary(), hold=True)
-    site = ConfigSite(node, tmp_path / "home", between)
-    if old == "command line":
-        os.remove(site.cli.program)
-        os.symlink(PREVIOUS.program, site.cli.program)
+    run_previous(node)
+    return ConfigSite(node.start(), tmp_path / "home", between)
+
+
+def use_command_line(site, program):
+    os.remove(site.cli.program)
+    os.symlink(program, site.cli.program)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("old", ["server", "cluster version"])
+def test_with_the_previous_release(previous, old):
+    site, document = previous, EVERY_KIND
+    if old == "server":
+        document = re.sub(r"^exemptions:\n.*\n", "", document, flags=re.MULTILINE)
+    else:
+        replace(site.node, binary(), hold=True)
+        site.admin = site.node.admin()
     before = site.export()
-    site.apply(EVERY_KIND)
-    site.diff(EVERY_KIND, "--prune")
+    site.apply(document)
+    site.diff(document, "--prune")
     site.refused(MISTAKES)
     site.apply("source: everything\nroles: {}", "--prune")
     assert site.export() == before
+
+
+@pytest.mark.long
+def test_exemptions_of_the_previous_release_are_read_but_not_changed(previous):
+    site = previous
+    use_command_line(site, PREVIOUS.program)
+    site.apply(EVERY_KIND)
+    site.admin.must("POST", "/cooldown/exemptions", {"package": "a", "version": "1.*", "reason": "by hand"})
+    site.admin.must("POST", "/waivers", {"advisory": "CVE-2026-1", "reason": "not reachable"})
+    before, unmanaged = site.export(), site.config("unmanaged")
+    assert len(before["exemptions"]) == 2
+
+    use_command_line(site, binary())
+    assert (site.export(), site.config("unmanaged")) == (before, unmanaged)
+    site.apply(EVERY_KIND, "--prune")
+    for document in (EVERY_KIND.replace("reason: ours", "reason: theirs"), "source: everything\nroles: {}",
+                     "roles: {new: {}}\nexemptions: [{package: b, reason: new}]"):
+        site.apply(document, *(["--prune"] if "source:" in document else []), code=FAILED)
+        assert "`pantera` command of the server's release" in site.err and "a.yaml:" not in site.err
+        assert site.export() == before
+
+    act_as_user(site, CONFIG_READER)
+    assert site.config("export", code=FAILED) == ""
+    assert "`pantera` command of the server's release" in site.err
+
+
+@pytest.mark.long
+def test_the_previous_command_line_applies_a_document(site):
+    use_command_line(site, PREVIOUS.program)
+    document = re.sub(r"^exemptions:\n.*\n", "", EVERY_KIND, flags=re.MULTILINE)
+    site.apply(document)
+    site.diff(document, "--prune")
+    site.refused(MISTAKES)
+    before = site.audited()
+    site.apply("source: everything\nroles: {}", "--prune", code=NOT_FOUND)
+    assert site.audited() == before
