@@ -70,9 +70,10 @@ def assert_succeeds(new, old, is_elsewhere=False):
 def test_an_upgraded_storage_gets_its_marker(old):
     assert not (old.store / "owners").exists()
     upgrades.replace(old.node, upgrades.TODAY)
+    os.remove(old.cli.program)  # The next Operator links today's program.
     wait_claim(old.admin, "owned")
     wait_until("a marker", lambda: list(old.store.glob("owners/*")))
-    assert_collects(old, old.store)
+    assert_collects(Operator(old.node), old.store)
     assert not is_copy(old.admin) and not old.lacks(old.files)
 
 

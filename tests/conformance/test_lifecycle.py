@@ -165,7 +165,7 @@ class History:
 
     def promote(self, repo):
         name = self.pick(repo)
-        verb = self.random.choice(("copy", "move"))
+        verb = self.random.choice(("copy", "promote"))
         self.last_command = functools.partial(self.promote_named, verb, repo, name)
         self.last_command()
 
@@ -182,7 +182,7 @@ class History:
         earlier = target.get(name) or version
         published = min(version.published, earlier.published)
         target.put(name, Version(version.content, published, self.now), self.site.has_images)
-        if verb == "move" and name in source.versions:
+        if verb == "promote" and name in source.versions:
             source.remove(name)
         self.last_deletion = None
 

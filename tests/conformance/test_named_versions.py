@@ -37,7 +37,7 @@ def publish(admin, tmp_path):
 def test_commands_print_the_stored_spelling(bench, cli, publish, name, published, typed, printed):
     staging, target = bench.repository(name), bench.repository(name)
     assert publish(name, staging, published)
-    for words in (["move", staging, *typed, target], ["delete", target, *typed, "--dry-run"],
+    for words in (["promote", staging, *typed, target], ["delete", target, *typed, "--dry-run"],
                   ["delete", target, *typed]):
         assert printed in " ".join(cli("package", *words).split())
     assert cli.json("package", "list", staging) == cli.json("package", "list", target) == []
@@ -50,7 +50,7 @@ def test_a_similar_version_is_shown_but_not_changed(bench, cli, publish, name, s
     staging, target, package = bench.repository(name), bench.repository(name), KINDS[name].packages[0]
     assert publish(name, staging, stored)
     assert cli.json("package", "delete", staging, package, typed, "--dry-run") == []
-    for words in (["delete", staging, package, typed], ["move", staging, package, typed, target]):
+    for words in (["delete", staging, package, typed], ["promote", staging, package, typed, target]):
         cli("package", *words, code=NOT_FOUND)
         assert f"has {package} {stored}, which is a different version" in cli.err
 

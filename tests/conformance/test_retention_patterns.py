@@ -74,7 +74,7 @@ def test_a_tag_pattern_does_not_match_the_name_of_an_image(site):
     site.create("docker")
     site.publish("v1", "li-1", "li-2")
     assert selected(site, match="li*") == {("lib", "li-1")}
-    assert "matches nothing" in preview(site, match="lib*")["warnings"][0]
+    assert "matches nothing" in preview(site, match="lib*", match_on="tags")["warnings"][0]
 
 
 @pytest.mark.parametrize("value", [[], [""], [1], {}])

@@ -26,14 +26,14 @@ TABLE = table()
 class Cli:
     """One person's command line: a home of their own, a server."""
 
-    def __init__(self, home, url=None):
+    def __init__(self, home, url=None, program=None):
         self.home, self.url = str(home), url
         self.folder = self.home  # where the commands run
         self.variables = {}  # for every command
         os.makedirs(self.home, exist_ok=True)
         self.program = os.path.join(self.home, "pantera")
         if not os.path.exists(self.program):
-            os.symlink(os.path.abspath(binary()), self.program)
+            os.symlink(os.path.abspath(program or binary()), self.program)
         self.store = os.path.join(self.home, ".config/pantera/credentials.json")
 
     def environment(self, extra):

@@ -10,7 +10,7 @@ def delete_for_good(client, path):
 
 
 def delete_repository_for_good(client, repo):
-    client.must("DELETE", f"/repositories/{repo}?force=true")
+    client.must("DELETE", f"/repositories/{repo}")
     deletions = Deletions(client, repo)
     deletions.purge(deletions.of_repository())
 

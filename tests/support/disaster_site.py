@@ -62,7 +62,7 @@ class Operator:
 
     def __init__(self, node, first=None, **storages):
         self.node, self.admin = node, None
-        self.cli = Cli(f"{node.dir}/home", f"http://127.0.0.1:{node.api_port}")
+        self.cli = Cli(f"{node.dir}/home", f"http://127.0.0.1:{node.api_port}", node.program)
         self.cli.variables = {"PANTERA_USER_NAME": USER}
         if first:
             shutil.copy(f"{first.data}/cluster.key", self.cli.home)

@@ -104,6 +104,6 @@ def test_the_collector_gives_up_early_during_an_outage(admin, bucket):
     for number in range(100):
         admin.put(f"/files/{number}", b"%d" % number)
     bucket.rejection_of = slow_down
-    admin.must("DELETE", "/repositories/files?force=true")
+    admin.must("DELETE", "/repositories/files")
     assert "SlowDown" in wait_until("the collector's error", lambda: collector_error(admin), 90)
     assert len(tried) < 100
