@@ -65,7 +65,7 @@ static const char *text_of(struct http_request *req, const json_t *json)
     return text;
 }
 
-/* *ret gets the body's `enabled` if it changes the role. A request that cannot enable the role still saves it. */
+/* *ret gets the body's `enabled` if it changes the role. A request that cannot enable it still saves it. */
 static enum err enabled_read(struct http_request *req, const char *name, json_t **ret, struct why *why)
 {
     struct meta_reader *r = worker_of(req)->reader;

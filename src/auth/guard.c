@@ -103,7 +103,7 @@ void guard_finish(struct auth *a, struct http_request *req, enum permission need
                   const struct why *why, struct credential *c, auth_guard_cb *done, void *arg)
 {
     struct why denied = { "" };
-    /* There is no cluster that could say what is current. But data below the floor cannot show revocations. */
+    /* No cluster could say what is current. But data below the floor cannot show revocations. */
     bool rescue = need == PERM_RESCUE && meta_reader_schema(a->o.reader) >= SCHEMA_FLOOR;
     if (need == PERM_RESCUE || need == PERM_MAINTAIN)
         need = PERM_ADMIN;

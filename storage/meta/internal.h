@@ -105,7 +105,7 @@ const struct migration *migration_find(int number);
 /* The caller has a transaction open. */
 void connection_migrate(struct connection *c, const struct migration *migration);
 
-/* stand_in.c. No query of the connection may be open, and its transaction, if any, must not be rolled back. */
+/* stand_in.c. No query of the connection may be open, and an open transaction must not be rolled back. */
 void stand_ins_renew(struct connection *c, int schema);
 void stand_ins_drop(struct connection *c);
 

@@ -42,7 +42,7 @@ def replace(node, program, hold=False):
 
 
 def replace_all(nodes, program):
-    """Stops all nodes before it starts one, as an upgrade from an older release than the previous one must."""
+    """Stops all nodes before it starts one, as an upgrade that skips a release must."""
     for node in nodes:
         assert node.stop() == 0
     for node in nodes:

@@ -27,7 +27,7 @@ enum err typed_duration_check(const char *key, const char *text, int64_t least_m
                               int64_t *ret_ms, struct why *why);
 /* Writes a duration in its largest whole unit: "36h". */
 char *typed_duration_text(int64_t ms, char ret_text[TYPED_DURATION_ROOM]);
-/* The form in which to store a good duration: `text` if it is short, like "90m", otherwise typed_duration_text. */
+/* How to store a valid duration: `text` if it is short, like "90m", otherwise typed_duration_text. */
 const char *typed_duration_stored(const char *text, char room[TYPED_DURATION_ROOM]);
 
 /* --- sizes --- */

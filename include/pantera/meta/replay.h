@@ -34,8 +34,8 @@ struct replay *replay_open(const char *path);
 enum err replay_entry(struct replay *r, const struct log_entry *entry, struct why *why);
 void replay_close(struct replay *r);
 
-/* Migrates a backup's copy of the replica up to `schema`, as a leader would. Call it before anything reads the
- * copy's rows. NOT_IMPLEMENTED: the copy is newer than this program. */
+/* Migrates a backup's copy of the replica up to `schema`, as a leader would. Call it before anything reads
+ * the copy's rows. NOT_IMPLEMENTED: the copy is newer than this program. */
 enum err meta_copy_migrate(const char *path, int schema, struct why *why);
 
 #endif

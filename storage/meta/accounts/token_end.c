@@ -9,7 +9,8 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/internal.h"
 
-/* True if each token's row must be updated at once. A restore compares the rows of tokens directly, and has no write budget to keep. */
+/* True if each token's row must be updated at once. A restore compares the rows of tokens directly, and
+ * has no write budget to keep. */
 static bool changes_each_row(struct txn *t)
 {
     return !t->meta;

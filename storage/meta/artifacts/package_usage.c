@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads the sizes of packages and folders (pantera/meta/artifacts/package_usage.h).
  *
- * repositories/store_usage.c keeps the sizes of packages in the table package_usage. Folders are added up for each query, within a *budget* of rows that the caller sets. */
+ * repositories/store_usage.c keeps the sizes of packages in the table package_usage. Folders are added up for
+ * each query, within a *budget* of rows that the caller sets. */
 #include "pantera/meta/artifacts/package_usage.h"
 
 #include <ctype.h>

@@ -5,6 +5,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/release.h"
+#include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/repositories/repository.h"
 #include "storage/meta/artifacts/retention_internal.h"
 #include "storage/meta/sql.h"
@@ -160,9 +161,14 @@ enum err spelled_out_restore_check(struct txn *t, int64_t repo_id, struct why *w
 /* This has the condition of the rewrite "first retention of images". */
 bool spelled_out_wait_is_pending(struct meta_reader *r, int64_t repo_id)
 {
-    return sql_exists(r,
-                      "SELECT 1 FROM unspelled_repository WHERE id = ? AND type = 'docker' "
-                      "AND (SELECT value FROM counter WHERE name = 'retention_upgraded_ms') + 86400000 "
-                      "> (SELECT value FROM counter WHERE name = 'settled_ms')",
-                      repo_id);
+    struct sql *q =
+        sql_query(r,
+                  "SELECT type FROM unspelled_repository WHERE id = ? "
+                  "AND (SELECT value FROM counter WHERE name = 'retention_upgraded_ms') + 86400000 "
+                  "> (SELECT value FROM counter WHERE name = 'settled_ms')",
+                  repo_id);
+    bool is_pending = sql_row(q) && type_has_parts(sql_str(q, 0, NULL));
+
+    sql_end(q);
+    return is_pending;
 }

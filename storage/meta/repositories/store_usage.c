@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Counts the files of each repository in each store, so that neither a list of storages nor the deletion of
  * one reads all files. Also counts the files with equal bytes in each hosted docker repository, whose size
- * includes a shared layer only once, and the files of each package (pantera/meta/artifacts/package_usage.h). */
+ * includes a shared layer only once, and the files of each package
+ * (pantera/meta/artifacts/package_usage.h). */
 #include "pantera/meta/repositories/store_usage.h"
 
 #include "storage/meta/artifacts/deletion.h"

@@ -85,7 +85,7 @@ int64_t contents_count_without_sbom(struct meta_reader *r, int64_t repo_id, int6
                                     bool *ret_has_more);
 /* True if a downloaded package is no longer stored, or if a format has too many to tell: `limit` or more. */
 bool contents_may_lack_downloaded(struct meta_reader *r, int64_t limit);
-/* False while the leader has not yet gone through the files from before an upgrade. All lists can then lack packages. */
+/* False until the leader has gone through the files from before an upgrade. Lists may then lack packages. */
 bool contents_ready(struct meta_reader *r);
 
 #endif
