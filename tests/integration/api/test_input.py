@@ -17,9 +17,10 @@ STRICT = {"Prefer": "handling=strict"}
 VALUES = {"string": "text", "integer": 7, "number": 1.5, "boolean": True, "array": [[]], "object": {"a": {}}}
 # RFC 8693 demands that its form ignores unknown keys, an upload is not JSON, and a scan is CycloneDX.
 OWN_BODY = ("auth_exchange_post", "artifacts_put", "components_post", "scans_put")
-# Apart from reads, only these ignore an unknown key. They sign a user in, or change nothing.
+# Apart from reads, only these ignore an unknown key. They belong to signing in, or change nothing.
 TOLERANT = {
     "auth_token_post", "auth_exchange_post", "auth_refresh_post", "auth_callback_post", "devices_post",
+    "mfa_enrol_post", "mfa_confirm_post",
     "devices_token_post", "remotes_test_post", "providers_test", "affected_post", "markdown_post",
 }
 
