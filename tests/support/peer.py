@@ -7,6 +7,7 @@ import ssl
 import struct
 
 HELLO, FORWARD, JOIN, FETCH, FETCH_DATA, STREAM = 1, 7, 9, 11, 12, 24
+REST_OF_HELLO = bytes(128)  # no members, claim, version or problem; a node ignores the surplus
 
 
 def blob(data):
@@ -27,13 +28,14 @@ class Peer:
         if cluster_id is None:
             return
         self.send(HELLO, struct.pack("<IIB", 1, number, 1) + blob(cluster_id) + struct.pack("<I", 99) +
-                  blob(f"127.0.0.1:{cluster.node(number).peer_port}"))
+                  blob(f"127.0.0.1:{cluster.node(number).peer_port}") + REST_OF_HELLO)
 
     def send(self, kind, payload=b""):
         self.socket.sendall(struct.pack("<IB", len(payload) + 1, kind) + payload)
 
-    def forward(self, op, args):
-        self.send(FORWARD, struct.pack("<QI", 1, 5000) + blob(op) + blob(json.dumps(args)))
+    def forward(self, op, args, term):
+        self.send(FORWARD, struct.pack("<QI", 1, 5000) + blob(op) + blob(json.dumps(args)) +
+                  struct.pack("<Q", term))
 
     def closed(self):
         """The other side has ended the connection."""

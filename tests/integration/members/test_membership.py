@@ -19,8 +19,9 @@ def has_role(admin, name):
     return admin.api("GET", f"/roles/{name}").status == 200
 
 
-def put_role(peer, name):
-    peer.forward("role.put", {"name": name, "permissions": {"r": ["read"]}, "create": True, "update": True})
+def put_role(peer, admin, name):
+    role = {"name": name, "permissions": {"r": ["read"]}, "create": True, "update": True}
+    peer.forward("role.put", role, admin.must("GET", "/cluster")["term"])
 
 
 def test_removed_member(cluster):
@@ -33,7 +34,7 @@ def test_removed_member(cluster):
     admin.put_repo("r")
     victim.kill()
     peer = Peer(cluster, victim.id, leader, cluster_id)
-    put_role(peer, "while-a-member")
+    put_role(peer, admin, "while-a-member")
     wait_until("a member's operation", lambda: has_role(admin, "while-a-member"))
     admin.must("DELETE", f"/cluster/members/{victim.id}")
     wait_until("the old connection is closed", peer.closed)
@@ -45,7 +46,7 @@ def test_removed_member(cluster):
         for node in (leader, other):
             peer = Peer(cluster, victim.id, node, cluster_id)
             try:
-                put_role(peer, "after-removal")
+                put_role(peer, admin, "after-removal")
                 peer.send(JOIN, struct.pack("<B", 1) + blob("127.0.0.1:1"))
             except OSError:
                 pass  # refused already

@@ -132,11 +132,11 @@ def test_files_from_before_the_upgrade_keep_their_members(make_node, upstreams):
     group = Group(node.start().admin(), upstreams)
     group.publish("first", ".pom")
     group.publish("second", ".pom", "-extra.xml")
-    assert group.supplier(".pom") == "first"
+    assert [group.supplier(".pom"), group.supplier("-extra.xml")] == ["first", "second"]
     replace(node, TODAY)
     group.admin = node.admin()
     wait_state(group.admin, "done")
-    assert [group.supplier(".pom"), group.supplier("-extra.xml")] == ["first", "second"]
+    assert group.supplier("-extra.xml") == "second"
     group.wait_for_owner("second")
     assert group.supplier(".pom") == "first"
 
