@@ -108,7 +108,7 @@ class Files(Packages):
                 if response.status == 200 for entry in response.json()}
 
     def command(self, verb, repo, name):
-        return ["file", verb, repo, name.package]
+        return ["file", "move" if verb == "promote" else verb, repo, name.package]
 
     def previewed(self, row):
         return {Name(row["path"], "")}
