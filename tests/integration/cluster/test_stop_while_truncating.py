@@ -10,12 +10,11 @@ def slow_truncation(node, trace):
     return delayed_calls(node, threads, "getdents64", 400, trace)
 
 
-def test_the_truncation_finishes_first(make_cluster, tmp_path):
-    # The leader must still accept a write after it has lost its followers.
-    cluster = make_cluster(config={"cluster": {"election_ms": 2000, "lease_ms": 2000}})
+def stop_while_truncating(cluster, trace):
+    """Returns the stopped node, or None if it had nothing to remove. That happens if a background write has
+    reached a follower just before the kill, because the leader appends nothing until that is committed."""
     leader = cluster.leader()
     followers, admin = cluster.others(leader), leader.admin()
-    Patient(leader).login().put("/files/before", b"kept")
     for node in followers:
         node.kill()
     assert admin.api("PUT", "/roles/lost", {"permissions": {"files": ["read"]}}).status == 503
@@ -25,9 +24,20 @@ def test_the_truncation_finishes_first(make_cluster, tmp_path):
     for node in followers:
         node.wait_ready(60)
 
-    trace = tmp_path / "trace"
     with slow_truncation(leader, trace):
         leader.resume()
-        wait_until("the truncation", lambda: "getdents" in trace.read_text())
+        wait_until("the truncation", lambda: "getdents" in trace.read_text() or leader.is_ready())
+        if "getdents" not in trace.read_text():
+            return None
         assert leader.stop() == 0
-    assert Patient(leader.start()).login().get("/files/before").body == b"kept"
+    return leader
+
+
+def test_the_truncation_finishes_first(make_cluster, tmp_path):
+    # The leader must still accept a write after it has lost its followers.
+    cluster = make_cluster(config={"cluster": {"election_ms": 2000, "lease_ms": 2000}})
+    Patient(cluster.leader()).login().put("/files/before", b"kept")
+    attempts = (stop_while_truncating(cluster, tmp_path / f"trace-{n}") for n in range(3))
+    stopped = next(filter(None, attempts), None)
+    assert stopped, "no former leader has truncated its log"
+    assert Patient(stopped.start()).login().get("/files/before").body == b"kept"
