@@ -24,6 +24,9 @@
 #define DELETION_EXPIRED "expired"
 #define DELETION_PURGED "purged"
 
+/* The `reason` of a record whose files were replaced with other content. */
+#define DELETION_OVERWRITE "overwrite"
+
 struct deletion {
     int64_t id, repo_id;
     const char *repository; /* its present name, or the last one */
