@@ -72,7 +72,7 @@ static const struct watched {
     UNCACHED("advisory_relation"), UNCACHED("advisory_match"),
     UNCACHED("audit"), UNCACHED("audit_anchor"), UNCACHED("counter"), UNCACHED("deleted_artifact"),
     UNCACHED("deletion"), UNCACHED("deletion_file"), UNCACHED("deletion_usage"), UNCACHED("deleted_review"),
-    UNCACHED("deleted_repository"), UNCACHED("deletion_store"),
+    UNCACHED("deleted_repository"), UNCACHED("deletion_store"), UNCACHED("overwritten_file"),
     UNCACHED("audit_change"), UNCACHED("kept_campaign_label"), UNCACHED("scim_user"),
     UNCACHED("scim_disabled"),
     UNCACHED("audit_token"), UNCACHED("caller_minute"), UNCACHED("storage_key"),
