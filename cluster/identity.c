@@ -2,11 +2,14 @@
 /* The files that a node keeps beside its replica: node.json says which cluster it belongs
  * to, and cluster.key (0600) is the cluster's sealing key, which is never in the log, a
  * snapshot or a copy. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "cluster/internal.h"
+#include "pantera/base/clock.h"
 #include "pantera/base/ids.h"
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
@@ -67,6 +70,59 @@ void identity_save(struct cluster *c)
     json_decref(node);
     folder_must_write(c->options, "node.json", text);
 }
+
+/* --- a lost cluster.key, of which the running node may have the last copy --- */
+
+enum { KEY_LOOK_EVERY_US = 2 * 1000 * 1000 };
+
+/* Without node.json, the folder may be the mount point of a missing volume, which must not get the key. */
+static void key_look(struct work *work)
+{
+    struct cluster *c = container_of(work, struct cluster, key_watch.work);
+    char path[4096];
+    struct stat file;
+    folder_path(c->options, CLUSTER_KEY_FILE, path);
+    bool is_missing = stat(path, &file) == 0 ? file.st_size == 0 : errno == ENOENT;
+    folder_path(c->options, "node.json", path);
+    c->key_watch.is_lost = is_missing && stat(path, &file) == 0;
+}
+
+/* Writes on the loop, as identity_save does, so that it cannot replace the keys of a rotation. */
+static void on_key_looked(struct work *work)
+{
+    struct cluster *c = container_of(work, struct cluster, key_watch.work);
+    struct key_watch *watch = &c->key_watch;
+    char text[CLUSTER_KEY_FILE_BYTES];
+    watch->is_looking = false;
+    if (!watch->is_lost || c->stopping)
+        return;
+    keys_text(cluster_seal_key(c), text);
+    bool is_written = folder_write(c->options, CLUSTER_KEY_FILE, text);
+    if (is_written)
+        log_warn("cluster",
+                 "'%s/" CLUSTER_KEY_FILE "' was missing or empty, and has been restored from memory. Make "
+                 "sure that you have a copy elsewhere (`panterad --print-cluster-key`)",
+                 c->options->data_dir);
+    else if (!watch->has_failed)
+        log_error("cluster",
+                  "'%s/" CLUSTER_KEY_FILE "' is missing, and cannot be restored: %s. Do not stop this node "
+                  "until it has written the file",
+                  c->options->data_dir, strerror(errno));
+    watch->has_failed = !is_written;
+    explicit_bzero(text, sizeof text);
+}
+
+void identity_step(struct cluster *c)
+{
+    struct key_watch *watch = &c->key_watch;
+    if (watch->is_looking || c->stopping || !cluster_seal_key(c) || clock_mono_us() < watch->due_us)
+        return;
+    watch->due_us = clock_mono_us() + KEY_LOOK_EVERY_US;
+    watch->is_looking = true;
+    work_submit(&watch->work, &c->loop, key_look, on_key_looked);
+}
+
+/* --- a new or stored identity --- */
 
 /* The marker lets raft bootstrap once. */
 void identity_found(struct cluster *c)

@@ -201,6 +201,14 @@ struct rivalry {
     int error;
 };
 
+/* Notices that cluster.key is gone (identity.c). */
+struct key_watch {
+    struct work work;
+    uint64_t due_us;
+    bool is_looking; /* a pool thread owns `is_lost` */
+    bool is_lost, has_failed;
+};
+
 struct cluster {
     struct loop loop;
     const struct cluster_options *options;
@@ -360,6 +368,7 @@ struct cluster {
     struct rotation *rotation;
     struct key_file *key_file; /* NULL: the cluster makes its keys itself */
     _Atomic bool key_file_incomplete;
+    struct key_watch key_watch;
 
     /* history (history.c) */
     uint64_t applied_at_start; /* the last entry in the replica when this process began */
@@ -687,6 +696,7 @@ void folder_move_replica(const struct cluster_options *o, const char *from, cons
 bool identity_load(struct cluster *c); /* false: this node has none yet */
 void identity_peek(const struct cluster_options *o, char ret_cluster_id[37]); /* also a former one; or "" */
 void identity_save(struct cluster *c);
+void identity_step(struct cluster *c);  /* restores a lost cluster.key */
 void identity_new(struct cluster *c);   /* of a new cluster, which this node founds */
 void identity_found(struct cluster *c); /* this node founds the log of its cluster again */
 void identity_read_keys(struct cluster *c, const char *name);

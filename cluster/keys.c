@@ -305,4 +305,5 @@ void keys_step(struct cluster *c)
     if (c->rotation)
         rotate_on(c, missing);
     key_file_step(c);
+    identity_step(c);
 }

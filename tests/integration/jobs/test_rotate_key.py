@@ -2,6 +2,7 @@
 """New keys while the cluster works: the one that seals secrets, and the one that signs tokens."""
 import json
 import os
+import pathlib
 import sqlite3
 
 from pantera import wait_until
@@ -25,6 +26,20 @@ def sealed_with(node):
 def packyard(client, method, path, value=None):
     body = None if value is None else json.dumps(value)
     return client.request(client.node.api_port, method, "/packyard/api/v1" + path, body).json()
+
+
+def test_a_running_node_restores_its_lost_key(make_node):
+    node = make_node()
+    node.admin().must("PUT", "/repositories/far", PROXY)
+    node.admin().must("POST", "/cluster/rotate-key")
+    path = pathlib.Path(node.data, "cluster.key")
+    saved = path.read_text(encoding="ascii")
+    for count, lose in enumerate([path.unlink, lambda: path.write_bytes(b"")], 1):
+        lose()
+        wait_until("the log says so", lambda n=count: node.log().count(b"restored from memory") == n)
+        assert path.read_text(encoding="ascii") == saved and path.stat().st_mode & 0o777 == 0o600
+    node.stop()
+    node.start().admin().must("GET", "/repositories/far")
 
 
 def test_new_key(cluster, tmp_path):
