@@ -58,6 +58,6 @@ void upstream_state_reply(struct http_request *req, const struct repo *holder, c
     struct arena *a = &query->task.arena;
     query->file = json_in(a, file);
     query->copy = cache_copy_origin(worker_of(req)->reader, a, holder->id, arena_strdup(a, path));
-    if (!presence_ask_for_export(&query->check, worker_of(req), holder, &query->copy, on_checked))
+    if (!presence_confirm(&query->check, worker_of(req), holder, &query->copy, on_checked))
         on_checked(&query->check);
 }

@@ -12,11 +12,13 @@
 #include "api/repositories/repositories.h"
 #include "api/repositories/storage_address.h"
 #include "api/repositories/storage_trial.h"
+#include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/blob.h"
 #include "pantera/http/tether.h"
 #include "pantera/meta/repositories/store_objects.h"
+#include "pantera/meta/repositories/shortage.h"
 #include "pantera/meta/repositories/store_usage.h"
 #include "pantera/meta/secret.h"
 #include "pantera/registry.h"
@@ -30,6 +32,30 @@ static json_t *config_json(struct http_request *req, int64_t repo_id, const stru
     secrets_mask(a, cluster_seal_key(worker_of(req)->cluster),
                  alias_aad(a, alias_store(a, repo_id, row->name)), config);
     return config ? config : json_object();
+}
+
+/* Names the repository only to callers who may see it. */
+static json_t *largest_purge_json(struct http_request *req, const char *store)
+{
+    struct largest_purge largest = largest_purge_get(worker_of(req)->reader, &req->arena, store);
+
+    if (!largest.repository || !may_repo(req->principal, largest.repository, REPO_READ))
+        return NULL;
+    return json_pack("{s:s, s:I, s:o*}", "repository", largest.repository, "bytes", (json_int_t)largest.bytes,
+                     "deletion", largest.deletion_id ? json_integer(largest.deletion_id) : NULL);
+}
+
+static void shortage_add(struct http_request *req, const char *store, json_t *item)
+{
+    struct shortage s;
+
+    if (!shortage_get(worker_of(req)->reader, store, &s) || s.lacking_bytes == 0 ||
+        s.until_ms <= clock_wall_ms())
+        return;
+    json_object_set_new(item, "shortage",
+                        json_pack("{s:b, s:I, s:b, s:o*}", "full", s.is_full, "reported_ms",
+                                  (json_int_t)s.reported_ms, "freeing", s.released_ms > 0, "largest_purge",
+                                  largest_purge_json(req, store)));
 }
 
 static json_t *item_json(struct http_request *req, int64_t repo_id, const struct alias_row *row)
@@ -49,6 +75,7 @@ static json_t *item_json(struct http_request *req, int64_t repo_id, const struct
     json_object_set_new(item, "bytes", json_integer(usage.bytes));
     json_object_set_new(item, "deleted_files", json_integer(usage.deleted_files));
     json_object_set_new(item, "deleted_bytes", json_integer(usage.deleted_bytes));
+    shortage_add(req, store, item);
     return item;
 }
 

@@ -26,6 +26,7 @@
 #include "pantera/client.h"
 
 struct blob_store;
+struct disk;
 struct scrape;
 
 /* Opens the object as a file, which the caller closes. NOT_FOUND: it is not parked. */
@@ -88,6 +89,8 @@ uint64_t blob_cache_used(const char *folder); /* The cache could give way by so 
  * for `size` more bytes (-1: unknown)? NO_SPACE: the remaining room is reserved for sign-ins,
  * deletions and small documents of the server, which do not call this. */
 enum err blob_room(struct blob_store *s, int64_t size, struct why *why);
+/* The volume of a folder (pantera/base/disk.h), while the store is open. NULL for a bucket. */
+const struct disk *blob_volume(struct blob_store *s);
 
 /* --- writing: begin, write…, then finish or abort --- */
 struct blob_put {

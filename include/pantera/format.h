@@ -20,10 +20,6 @@ struct suite_kind;
 
 enum format_caps { FORMAT_LOCAL = 1, FORMAT_PROXY = 2, FORMAT_GROUP = 4 };
 
-struct swept {
-    int64_t seen, deleted, bytes; /* files */
-};
-
 struct format_needs {   /* strings are the arena's */
     const char **paths; /* the parts of the same package that a part needs; they may be missing */
     unsigned count;
@@ -84,11 +80,6 @@ struct format {
      * Call it through format_remove. */
     void (*remove)(struct http_request *req, const struct repo *repo, const char *path, bool tree,
                    registry_done_cb *done);
-    /* Deletes files of a repository that nobody needs and that have not changed since `before_ms`: in a
-     * proxy what it has cached, in a hosted repository what no other file names. Adds to *sum, which must
-     * live until `done`. NULL: the format has no such files. */
-    void (*sweep)(struct http_request *req, const struct repo *repo, int64_t before_ms, struct swept *sum,
-                  registry_done_cb *done);
     /* For retention, if versions are names of files that share parts (meta_format.versions): what the visible
      * part `path` with these bytes needs. False: the bytes cannot be understood, so the part might need
      * anything. Pure. */

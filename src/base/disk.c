@@ -33,6 +33,8 @@ struct disk {
     void (*relieve)(uint64_t bytes, void *arg);
     void *relieve_arg;
     _Atomic uint64_t free, size, reserve;
+    _Atomic uint64_t floor;  /* With less free space, uploads are rejected. */
+    _Atomic uint64_t wanted; /* by disk_relieve */
     _Atomic int state;
 };
 
@@ -134,10 +136,11 @@ static void judge(struct disk *d)
     back = d->state ? d->reserve / 8 : 0;
     if (d->ballast && !d->has_ballast)
         back += BALLAST;
+    d->floor = d->reserve + back;
     if (d->ballast && d->free < FULL)
         state_set(d, DISK_FULL);
     else
-        state_set(d, d->free < d->reserve + back ? DISK_LOW : DISK_OK);
+        state_set(d, d->free < d->floor ? DISK_LOW : DISK_OK);
     if (d->ballast && !d->has_ballast && d->state == DISK_OK)
         ballast_make(d);
 }
@@ -146,8 +149,9 @@ static void look(struct disk *d)
 {
     pthread_mutex_lock(&d->measuring);
     judge(d);
-    if (d->relieve && disk_shortage(d, 0))
-        d->relieve(disk_shortage(d, 0), d->relieve_arg);
+    uint64_t bytes = disk_shortage(d, 0) + atomic_exchange(&d->wanted, 0);
+    if (d->relieve && bytes)
+        d->relieve(bytes, d->relieve_arg);
     pthread_mutex_unlock(&d->measuring);
 }
 
@@ -284,9 +288,35 @@ enum err disk_room(const struct disk *d, int64_t size, struct why *why)
     if (disk_state(d) == DISK_OK && unused >= needed)
         return OK;
     return fail(why, ERR_NO_SPACE,
-                "not enough free disk space on the server (volume '%s': %llu MiB free, %llu MiB needed); "
-                "free up space or contact the operator",
+                "not enough free disk space on the server (volume '%s': %llu MiB free, %llu MiB "
+                "needed); " DISK_ADVICE,
                 d->name, (unsigned long long)(unused >> 20), (unsigned long long)(needed >> 20) + 1);
+}
+
+bool disk_is_same(const struct disk *a, const struct disk *b)
+{
+    return a->size && b->size && a->device == b->device;
+}
+
+/* The data folder may be on the same volume, and needs more room to recover, because of its ballast. */
+int64_t disk_lack(const struct disk *d, int64_t size)
+{
+    uint64_t unused = d->free, needed = d->floor;
+
+    pthread_mutex_lock(&all.lock);
+    for (const struct disk *home = all.first; home; home = home->next)
+        if (home->ballast && disk_is_same(home, d) && home->floor > needed)
+            needed = home->floor;
+    pthread_mutex_unlock(&all.lock);
+    needed += size > 0 ? (uint64_t)size : 0;
+    if (unused >= needed)
+        return 0;
+    return needed - unused > INT64_MAX ? INT64_MAX : (int64_t)(needed - unused);
+}
+
+void disk_relieve(struct disk *d, uint64_t bytes)
+{
+    d->wanted = bytes;
 }
 
 uint64_t disk_shortage(const struct disk *d, uint64_t size)

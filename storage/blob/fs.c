@@ -71,9 +71,9 @@ void fs_store_unref(struct fs_store *s)
     free(s);
 }
 
-static enum err fs_room(struct blob_store *s, int64_t size, struct why *why)
+static const struct disk *fs_volume(struct blob_store *s)
 {
-    return disk_room(((struct fs_store *)s)->disk, size, why);
+    return ((struct fs_store *)s)->disk;
 }
 
 static void fs_close(struct blob_store *s)
@@ -304,7 +304,7 @@ const struct blob_ops blob_fs_ops = {
     .judge = fs_check,
     .open = fs_open,
     .close = fs_close,
-    .room = fs_room,
+    .volume = fs_volume,
     .put_begin = fs_put_begin,
     .put_write = fs_put_write,
     .put_finish = fs_put_finish,

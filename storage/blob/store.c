@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "parked.h"
+#include "pantera/base/disk.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/ids.h"
@@ -105,9 +106,16 @@ void blob_failed(struct blob_store *s, enum blob_op op, enum err e, const char *
     blob_health_failed(s->health, op, &failure);
 }
 
+const struct disk *blob_volume(struct blob_store *s)
+{
+    return s->ops->volume ? s->ops->volume(s) : NULL;
+}
+
 enum err blob_room(struct blob_store *s, int64_t size, struct why *why)
 {
-    return s->ops->room ? s->ops->room(s, size, why) : OK;
+    const struct disk *volume = blob_volume(s);
+
+    return volume ? disk_room(volume, size, why) : OK;
 }
 
 /* A job or a waiting upload can keep a store open while its alias gets a new address. An object that it

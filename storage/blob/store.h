@@ -17,7 +17,7 @@ struct blob_ops {
     enum err (*open)(const struct blob_store_options *o, const json_t *config, struct blob_store **ret,
                      struct why *why);
     void (*close)(struct blob_store *s);
-    enum err (*room)(struct blob_store *s, int64_t size, struct why *why); /* or NULL */
+    const struct disk *(*volume)(struct blob_store *s); /* or NULL */
     enum err (*put_begin)(struct blob_store *s, struct blob_put *p, const char *key, int64_t expected,
                           unsigned digest_kinds, struct why *why);
     void (*put_write)(struct blob_put *p, const void *data, size_t size,

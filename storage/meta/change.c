@@ -73,6 +73,7 @@ static const struct watched {
     UNCACHED("audit"), UNCACHED("audit_anchor"), UNCACHED("counter"), UNCACHED("deleted_artifact"),
     UNCACHED("deletion"), UNCACHED("deletion_file"), UNCACHED("deletion_usage"), UNCACHED("deleted_review"),
     UNCACHED("deleted_repository"), UNCACHED("deletion_store"), UNCACHED("overwritten_file"),
+    UNCACHED("store_shortage"),
     UNCACHED("audit_change"), UNCACHED("kept_campaign_label"), UNCACHED("scim_user"),
     UNCACHED("scim_disabled"),
     UNCACHED("audit_token"), UNCACHED("caller_minute"), UNCACHED("storage_key"),

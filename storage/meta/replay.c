@@ -28,9 +28,9 @@ int64_t batch_id_time(uint64_t batch_id)
 static bool table_is_bookkeeping(const char *name)
 {
     static const char *const tables[] = {
-        "counter",       "download",        "download_reporter", "garbage", "job",
-        "node_disk",     "repository_hour", "request_minute",    "upload",  "periodic_work",
-        "storage_claim", "absence",         "absence_summary"
+        "counter",       "download",        "download_reporter", "garbage",       "job",
+        "node_disk",     "repository_hour", "request_minute",    "upload",        "periodic_work",
+        "storage_claim", "absence",         "absence_summary",   "store_shortage"
     };
 
     for (size_t i = 0; i < sizeof tables / sizeof *tables; i++)

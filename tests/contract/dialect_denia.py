@@ -38,8 +38,8 @@ denia = Dialect(
         "POST /v1/registry/gc": "deletes blobs that are more than an hour old and that no manifest of their "
         "image refers to. `?min_age_secs=` changes that age",
         "GET /v1/oci/cache/status": "covers only the registries that the caller can read",
-        "POST /v1/oci/cache/gc": "deletes content that was fetched more than 7 days ago. `?min_age_secs=` "
-        "changes that age",
+        "POST /v1/oci/cache/gc": "deletes content that was fetched more than 7 days ago, unless eviction "
+        "would keep it. `?min_age_secs=` changes that age",
         "POST /v1/services": "names must be lowercase, and unknown fields are rejected. Scaling to zero and "
         "`public_port` are not supported. `run_as_user` is new",
         "GET /v1/services/:id/logs/stream": "new lines arrive within about a second, and the stream ends "

@@ -6,8 +6,13 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/repositories/read_only.h"
+#include "pantera/meta/repositories/store_usage.h"
 #include "pantera/meta/setting.h"
+#include "pantera/registry/evict.h"
+#include "pantera/registry/parts.h"
 #include "pantera/registry/search_job.h"
+#include "pantera/registry/task.h"
 
 /* --- the tags of all images. Reads on the thread pool --- */
 
@@ -87,7 +92,7 @@ struct status {
     bool cache;
     const char *type;
     struct artifact_sum sum;
-    const struct swept *swept; /* by this request, or NULL */
+    const struct parts_collected *swept; /* by this request, or NULL */
 };
 
 static void status_read(struct search_job *j, struct meta_reader *r)
@@ -134,7 +139,7 @@ static void status_done(struct search_job *j)
     reply_json(j->req, 200, status_json(j->req, j->arg));
 }
 
-static void status(struct http_request *req, bool cache, const struct swept *swept)
+static void status(struct http_request *req, bool cache, const struct parts_collected *swept)
 {
     struct search_job *j = search_job_new(req, NULL);
     if (!j)
@@ -159,10 +164,10 @@ void denia_cache_status(struct http_request *req)
 
 /* --- deleting: one repository after the other --- */
 
-enum { HOUR = 3600, WEEK = 7 * 24 * HOUR, YEAR = 365 * 24 * HOUR };
+enum { HOUR = 3600, WEEK = 7 * 24 * HOUR, AGE_MAX = 50 * 365 * 24 * HOUR };
 
 struct collection {
-    struct swept sum;
+    struct parts_collected sum;
     const char *type, **repos;
     unsigned count, at;
     int64_t before_ms;
@@ -175,6 +180,70 @@ static void recorded(struct http_request *req, json_t *result)
     status(req, c->cache, &c->sum);
 }
 
+static void next(struct http_request *req, enum err e, const struct why *why);
+
+/* The cleanup of one repository, which can outlive the request. */
+struct cleanup {
+    struct request_task task;
+    struct eviction *eviction; /* only in a proxy */
+    int64_t seen;
+};
+
+static void on_cleaned(enum err e, const struct why *why, const struct parts_collected *sum, void *arg)
+{
+    struct cleanup *cleanup = arg;
+    struct http_request *req = cleanup->task.req;
+    if (req) {
+        struct collection *c = req->context;
+        c->sum.seen += sum->seen;
+        c->sum.deleted += sum->deleted;
+        c->sum.bytes += sum->bytes;
+    }
+    task_free(&cleanup->task);
+    if (req)
+        next(req, e, why);
+}
+
+static void on_eviction_step(enum err e, const struct why *why, void *arg)
+{
+    struct cleanup *cleanup = arg;
+    if (e == OK && cleanup->task.req && !eviction_is_finished(cleanup->eviction)) {
+        eviction_step(cleanup->eviction, on_eviction_step, cleanup);
+        return;
+    }
+    struct eviction_sum sum = eviction_sum(cleanup->eviction);
+    on_cleaned(e, why, &(struct parts_collected){ cleanup->seen, sum.files, sum.bytes }, cleanup);
+}
+
+static void cleanup_begin(struct http_request *req, const struct repo *repo)
+{
+    const struct collection *c = req->context;
+    struct cleanup *cleanup = task_new(sizeof *cleanup, req, repo);
+    struct request_task *task = &cleanup->task;
+    if (!c->cache) {
+        parts_collect(task->worker, &(struct parts_order){ .repo = task->repo,
+                                                           .unnamed_before_ms = c->before_ms,
+                                                           .done = on_cleaned,
+                                                           .arg = cleanup });
+        return;
+    }
+    const struct eviction_order order = {
+        .repo_ids = json_in(&task->arena, json_pack("[I]", (json_int_t)repo->id)),
+        .bytes = INT64_MAX,
+        .fetched_until_ms = c->before_ms,
+    };
+    cleanup->seen = repository_file_count(task->worker->reader, repo->id);
+    cleanup->eviction = eviction_new(task->worker, &task->arena, &order);
+    on_eviction_step(OK, NULL, cleanup);
+}
+
+/* NULL: it has been deleted, or is read-only. */
+static const struct repo *writable_repo(struct worker *w, const char *name)
+{
+    const struct repo *repo = registry_repo(w->registry, name);
+    return repo && read_only_check(w->reader, repo->id, NULL) == OK ? repo : NULL;
+}
+
 static void next(struct http_request *req, enum err e, const struct why *why)
 {
     struct collection *c = req->context;
@@ -185,9 +254,9 @@ static void next(struct http_request *req, enum err e, const struct why *why)
         return;
     }
     while (!repo && c->at < c->count)
-        repo = registry_repo(worker_of(req)->registry, c->repos[c->at++]);
+        repo = writable_repo(worker_of(req), c->repos[c->at++]);
     if (repo)
-        format_find(repo->format)->sweep(req, repo, c->before_ms, &c->sum, next);
+        cleanup_begin(req, repo);
     else if (!c->count && !may(req->principal, PERM_ADMIN))
         recorded(req, NULL); /* the caller may delete nowhere, so there is no deletion to record */
     else
@@ -218,9 +287,17 @@ static void collect(struct http_request *req, bool cache)
 {
     struct collection *c = arena_alloc(&req->arena, sizeof *c);
     struct choice chosen = { req, c };
+    const char *age = query_get(&req->arena, req->query, "min_age_secs");
+    struct why why;
+    if (query_check(&req->arena, req->query, &why) != OK ||
+        (age && (!*age || age[strspn(age, "0123456789")]))) {
+        fail(&why, ERR_BAD_REQUEST, "min_age_secs must be a whole number of seconds, such as 86400");
+        reply_fail(req, ERR_BAD_REQUEST, &why);
+        return;
+    }
     *c = (struct collection){ .type = denia_type(req, cache), .cache = cache };
-    c->before_ms = clock_wall_ms() -
-                   1000ll * query_number(&req->arena, req->query, "min_age_secs", cache ? WEEK : HOUR, YEAR);
+    c->before_ms = clock_wall_ms() - 1000ll * query_number(&req->arena, req->query, "min_age_secs",
+                                                           cache ? WEEK : HOUR, AGE_MAX);
     req->context = c;
     registry_each(worker_of(req)->registry, choose, &chosen);
     next(req, OK, NULL);

@@ -19,6 +19,8 @@ struct scrape;
 enum { DISK_RESERVE = 64 << 20 }; /* bytes; on a small volume a part of its size */
 enum disk_state { DISK_OK, DISK_LOW, DISK_FULL };
 
+#define DISK_ADVICE "try again later, or ask the operator to check `pantera status`"
+
 struct disk;
 
 /* Watches the volume of `folder`; if the folder does not exist yet, that of its parent. Measures
@@ -34,6 +36,9 @@ enum disk_state disk_state(const struct disk *d);
 /* NO_SPACE, with a sentence for the client, unless the volume has room for `size` more bytes (-1:
  * unknown) besides its reserve. */
 enum err disk_room(const struct disk *d, int64_t size, struct why *why);
+/* How many bytes must be freed before an upload of `size` bytes is accepted. */
+int64_t disk_lack(const struct disk *d, int64_t size);
+bool disk_is_same(const struct disk *a, const struct disk *b); /* Both folders are on one volume. */
 /* Reports `size` written bytes, so that disk_room knows of them before the next measurement. */
 void disk_wrote(struct disk *d, uint64_t size);
 
@@ -46,6 +51,8 @@ bool disk_cache_can_grow(const struct disk *d, int fd, uint64_t size);
 /* Calls `relieve`, which may block, on the measuring thread after each measurement that finds a shortage.
  * NULL ends that, and waits for a running call. */
 void disk_on_shortage(struct disk *d, void (*relieve)(uint64_t bytes, void *arg), void *arg);
+/* Has the next measurement call `relieve` for at least so many bytes. */
+void disk_relieve(struct disk *d, uint64_t bytes);
 
 /* After ENOSPC in the data folder: measures at once, and so deletes the ballast. May block. */
 void disk_home_is_full(void);

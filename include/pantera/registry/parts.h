@@ -14,9 +14,6 @@
 
 /* Marks the manifest at `path` (RETENTION_MARKS). Call it before commit_delete. */
 void commit_release(struct commit *c, const struct repo *repo, const char *path);
-/* For cleanups: like commit_delete with `may_miss`, unless a workload may need the file
- * (pantera/meta/fleet/need.h). False: the file stays. */
-bool commit_delete_unneeded(struct commit *c, const char *path);
 /* For deletions that a user has asked for: warns the request if workloads need the file or the folder. */
 void registry_warn_if_needed(struct http_request *req, const struct repo *repo, const char *path, bool tree);
 /* The same for an image's tag or digest. Versions of other formats are never needed. */

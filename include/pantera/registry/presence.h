@@ -16,12 +16,13 @@ enum presence { PRESENCE_UNKNOWN, PRESENCE_THERE, PRESENCE_VANISHED };
 struct presence_check {
     enum presence answer; /* out */
     bool is_concealed;    /* out: it has vanished according to a 401 or 403, which can have other causes */
+    int64_t size;         /* out: of the upstream's file; 0 or less: not known */
     /* private */
     struct worker *worker;
     struct repo_ref repo;
     const struct cache_copy *copy;
     struct upstream_request request;
-    bool running, canceled, is_for_export;
+    bool running, canceled, is_strict;
     void (*done)(struct presence_check *c);
 };
 /* Borrows `copy` until `done` runs, once and later. False: upstream need not or cannot be asked, so
@@ -29,8 +30,8 @@ struct presence_check {
 bool presence_ask(struct presence_check *c, struct worker *w, const struct repo *repo,
                   const struct cache_copy *copy, void (*done)(struct presence_check *c));
 /* The same for any proxy. It asks only the remote that gave the copy, and confirms a 404 with GET. */
-bool presence_ask_for_export(struct presence_check *c, struct worker *w, const struct repo *repo,
-                             const struct cache_copy *copy, void (*done)(struct presence_check *c));
+bool presence_confirm(struct presence_check *c, struct worker *w, const struct repo *repo,
+                      const struct cache_copy *copy, void (*done)(struct presence_check *c));
 void presence_cancel(struct presence_check *c); /* if the check is running, `done` still runs */
 
 #endif

@@ -9,8 +9,8 @@
 periodic_fn settled_time_advance, repositories_sweep, tokens_sweep, imports_sweep, audit_log_sweep,
     upload_sessions_sweep, deleted_files_sweep, download_records_sweep;
 
-/* --- full_store.c --- */
-periodic_fn full_stores_relieve;
+/* --- space/report.c and space/relief.c --- */
+periodic_fn shortages_report, shortages_relieve;
 
 /* --- garbage.c --- */
 periodic_fn garbage_grace_measure, garbage_collect;
@@ -21,8 +21,8 @@ periodic_fn markers_renew;
 /* --- proxy/absences.c --- */
 periodic_fn absences_store;
 
-/* --- proxy/evict.c --- */
-periodic_fn caches_evict;
+/* --- proxy/cache_quota.c --- */
+periodic_fn cache_quotas_enforce;
 
 /* --- write/keys.c --- */
 /* Announces this start of the process once, which frees the keys of earlier starts. Sends abandoned keys. */

@@ -59,11 +59,45 @@ static void cluster_evaluate(struct status_run *run)
         status_note(run, STATUS_WARNING, "The upgrade is waiting: %s", json_get_text(obstacle, "message"));
 }
 
+/* What the operator can do about a shortage. */
+static const char *shortage_advice(struct arena *a, const json_t *shortage)
+{
+    const json_t *purge = json_object_get(shortage, "largest_purge");
+    json_int_t deletion_id = json_integer_value(json_object_get(purge, "deletion"));
+
+    if (!purge)
+        return "To make room, add space or delete files";
+    const char *size = cli_size_text(a, json_number_value(json_object_get(purge, "bytes")));
+    if (deletion_id)
+        return arena_printf(a, "To give up a deleted repository of %s, run `pantera deletion purge %lld`",
+                            size, deletion_id);
+    return arena_printf(a, "To give up %s of deleted files, run `pantera repo purge %s`", size,
+                        json_get_text(purge, "repository"));
+}
+
+static void shortage_note(struct status_run *run, const char *storage, const json_t *shortage)
+{
+    const char *advice = shortage_advice(&run->cli->arena, shortage);
+    double age_ms = (double)clock_wall_ms() - json_number_value(json_object_get(shortage, "reported_ms"));
+
+    if (json_flag_at(shortage, "freeing"))
+        advice = arena_printf(&run->cli->arena, "Some space is waiting for garbage collection. %s", advice);
+    if (json_flag_at(shortage, "full"))
+        status_note(run, STATUS_FAILING, "'%s' is full. %s", storage, advice);
+    else
+        status_note(run, STATUS_WARNING, "'%s' had no room for a file %.0f min ago. %s", storage,
+                    age_ms > 0 ? age_ms / 60000 : 0, advice);
+}
+
 static void storage_evaluate(struct status_run *run)
 {
     const json_t *members = json_object_get(status_get(run, "/cluster"), "members"), *member, *failure;
     size_t i, k;
 
+    const json_t *storages = status_get(run, "/storages"), *storage;
+    json_array_foreach (storages, i, storage)
+        if (json_object_get(storage, "shortage"))
+            shortage_note(run, json_get_text(storage, "name"), json_object_get(storage, "shortage"));
     job_failure_note(run, "check");
     json_array_foreach (members, i, member) {
         json_int_t id = json_integer_value(json_object_get(member, "id"));

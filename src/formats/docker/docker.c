@@ -343,7 +343,6 @@ const struct format docker_format = {
     .account_routes = account_routes,
     .remove = oci_remove,
     .copy = oci_copy,
-    .sweep = oci_sweep,
     .restore = oci_restore,
     .needs = oci_needs,
     .rules.versions = "/_tags/",

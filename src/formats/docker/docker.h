@@ -31,7 +31,6 @@ enum { NAME_LIMIT = 255, TAG_LIMIT = 128, TAGS_LISTED = 100000, REFERENCES_LIMIT
 
 /* --- names.c: pure --- */
 
-struct swept;
 struct oci_digest {
     const char *algorithm; /* "sha256", "sha512": static */
     unsigned kind;         /* DIGEST_SHA256, DIGEST_SHA512 */
@@ -195,8 +194,6 @@ restore_fn oci_restore; /* restore.c */
 bool oci_manifest_at(struct arena *a, const char *path, const char **ret_image, struct oci_digest *ret);
 void oci_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
                 registry_done_cb *done);
-void oci_sweep(struct http_request *req, const struct repo *repo, int64_t before_ms, struct swept *sum,
-               registry_done_cb *done);                     /* sweep.c */
 void oci_tags(struct oci_call *c, const struct repo *repo); /* lists.c */
 void oci_tags_reply(struct oci_call *c, json_t *tags);      /* takes all tags, sends a page */
 void oci_catalog(struct http_request *req, const char *base);

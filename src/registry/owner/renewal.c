@@ -21,9 +21,9 @@
 #include "pantera/base/log.h"
 #include "pantera/registry/shipping.h"
 #include "pantera/registry/upkeep.h"
-#include "src/registry/full_store.h"
 #include "src/registry/internal.h"
 #include "src/registry/owner/dispute.h"
+#include "src/registry/space/space.h"
 
 enum {
     PROOF_VALID_MS = 3 * MARKER_INTERVAL_MAX_S * 1000,
@@ -218,7 +218,7 @@ static void marker_rejected(struct renewal *r, enum err e, const struct why *why
     struct why advice;
 
     if (e == ERR_NO_SPACE || marker_is_waived(all.worker->reader, r->store_name, clock_wall_ms())) {
-        full_store_note(r->store_name, 0, SHORTAGE_REPORTED);
+        rejection_note(all.worker, r->store_name, REJECTED_MARKER, 0);
         memcpy(r->written, r->claim.marker, sizeof r->written);
         round_finish(r, e, why, true);
         return;

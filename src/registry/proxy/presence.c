@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Asks upstream whether it still has a cached file: for an export, and before a proxy with
- * cache.keep_vanished deletes its copy. It asks with HEAD. Some servers refuse that, as do URLs that are
- * signed for GET: then it begins a GET and cancels it after the headers. */
+/* Asks upstream whether it still has a cached file: for an export, before a full store evicts a copy, and
+ * before a proxy with cache.keep_vanished deletes one. It asks with HEAD. Some servers refuse that, as do
+ * URLs that are signed for GET: then it begins a GET and cancels it after the headers. */
 #include "pantera/registry/presence.h"
 
 #include <stdio.h>
@@ -24,6 +24,7 @@ static void on_head(struct upstream_request *r)
     struct presence_check *c = r->arg;
 
     c->answer = PRESENCE_THERE;
+    c->size = r->length;
     if (!r->method)
         upstream_cancel(r);
 }
@@ -38,7 +39,7 @@ static void on_done(struct upstream_request *r)
     struct presence_check *c = r->arg;
 
     c->running = false;
-    bool needs_get = head_is_refused(r) || (c->is_for_export && r->outcome == UPSTREAM_NOT_FOUND);
+    bool needs_get = head_is_refused(r) || (c->is_strict && r->outcome == UPSTREAM_NOT_FOUND);
     if (!c->canceled && r->method && needs_get && presence_submit(c, NULL))
         return;
     /* Object stores and registries answer 401 or 403 for a name that they lack. */
@@ -68,7 +69,7 @@ static bool presence_submit(struct presence_check *c, const char *method)
     struct why why;
 
     /* What a former upstream has removed says nothing about the present one. */
-    if (!remote || (c->is_for_export && strcmp(remote->url, c->copy->remote) != 0))
+    if (!remote || (c->is_strict && strcmp(remote->url, c->copy->remote) != 0))
         return false;
     /* A registry answers 404 for a manifest whose type the request does not name. */
     snprintf(accept, sizeof accept, "Accept: %.*s, */*;q=0.1", type ? (int)strcspn(type, ";\r\n") : 3,
@@ -87,11 +88,11 @@ static bool presence_submit(struct presence_check *c, const char *method)
     return c->running;
 }
 
-bool presence_ask_for_export(struct presence_check *c, struct worker *w, const struct repo *repo,
-                             const struct cache_copy *copy, void (*done)(struct presence_check *c))
+bool presence_confirm(struct presence_check *c, struct worker *w, const struct repo *repo,
+                      const struct cache_copy *copy, void (*done)(struct presence_check *c))
 {
     *c = (struct presence_check){
-        .worker = w, .repo = repo_ref_of(repo), .copy = copy, .done = done, .is_for_export = true
+        .worker = w, .repo = repo_ref_of(repo), .copy = copy, .done = done, .is_strict = true
     };
     return copy->url && presence_submit(c, "HEAD");
 }

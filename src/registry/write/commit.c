@@ -175,20 +175,6 @@ void commit_delete(struct commit *c, const char *path, const char *if_sha256, bo
                "delete");
 }
 
-bool commit_delete_unneeded(struct commit *c, const char *path)
-{
-    int64_t repo_id = json_integer_value(json_object_get(c->args, "repo_id"));
-    struct arena a;
-
-    arena_init(&a);
-    bool is_needed = image_need_of(c->worker->reader, &a, repo_id, path, NEED_POSSIBLE).summary != NULL;
-    arena_release(&a);
-    if (!is_needed)
-        commit_add(c, json_pack("{s:s, s:b, s:b}", "path", path, "may_miss", true, "unless_needed", true),
-                   "delete");
-    return !is_needed;
-}
-
 /* This node finds the file, and the leader checks that it is still the same. */
 void commit_if_match(struct commit *c, const char *tags)
 {

@@ -14,6 +14,7 @@
  *   READY   until a commit names it (commit.c) or it is dropped
  *
  * Memory: two buffers, each of at most 256 KiB and a chunk. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -23,7 +24,7 @@
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/registry/mend.h"
 #include "src/registry/internal.h"
-#include "src/registry/full_store.h"
+#include "src/registry/space/space.h"
 #include "src/registry/write/staging.h"
 
 #define STAGE_FULL KIB(256)
@@ -232,8 +233,8 @@ static void on_parked(struct stage *s, enum err e, const struct why *why)
         stage_check(s);
 }
 
-/* An upload of unknown size counts as half done. So deleted files give way only if they free more room than
- * the upload has had, and an endless one purges nothing on a nearly empty volume. */
+/* An upload of unknown size counts as half done. So other files give way only if they free more room than
+ * the upload has had, and an endless one costs nothing on a nearly empty volume. */
 static int64_t size_guess(const struct stage *s)
 {
     return s->expected >= 0 ? s->expected : 2 * s->taken;
@@ -241,10 +242,16 @@ static int64_t size_guess(const struct stage *s)
 
 static void store_failed(struct stage *s, enum err e, const struct why *why)
 {
+    struct why advice = why ? *why : (struct why){ "" };
+
     if (e == ERR_CONFLICT) /* The key is taken, but a client would conclude that its file exists. */
         e = ERR_STORE_DOWN;
-    if (e == ERR_NO_SPACE)
-        full_store_note(s->store_name, size_guess(s), SHORTAGE_REPORTED);
+    if (e == ERR_NO_SPACE) {
+        int64_t rest = size_guess(s) - s->taken;
+        rejection_note(s->worker, s->store_name, REJECTED_BY_STORE, rest > 0 ? rest : s->taken);
+        snprintf(advice.text, sizeof advice.text, "%.180s; " DISK_ADVICE, why_text(why, e));
+        why = &advice;
+    }
     if (e != ERR_NO_SPACE || !s->parking) {
         stage_break(s, e, why);
         return;
@@ -366,11 +373,10 @@ static enum err stage_room(struct stage *s, int64_t size, struct why *why)
 {
     if (cluster_disk(s->worker->cluster) != DISK_OK)
         return fail(why, ERR_NO_SPACE,
-                    "uploads are rejected because a server's disk is nearly full; free up space or contact "
-                    "the operator");
+                    "uploads are rejected because a server's disk is nearly full; " DISK_ADVICE);
     enum err e = blob_room(s->store->blobs, size, why);
     if (e == ERR_NO_SPACE && size > 0)
-        full_store_note(s->store_name, size, SHORTAGE_MEASURED);
+        rejection_note(s->worker, s->store_name, REJECTED_BY_MEASURE, size);
     return e;
 }
 
@@ -491,7 +497,7 @@ bool stage_write(struct stage *s, const void *data, size_t size, void (*on_room)
         return true;
     }
     if (s->large && s->store && (e = blob_room(s->store->blobs, (int64_t)size, &why))) {
-        full_store_note(s->store_name, size_guess(s), SHORTAGE_MEASURED);
+        rejection_note(s->worker, s->store_name, REJECTED_BY_MEASURE, size_guess(s));
         stage_break(s, e, &why);
         return true;
     }

@@ -14,6 +14,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/meta/artifacts/retention.h"
+#include "pantera/meta/repositories/shortage.h"
 #include "pantera/meta/time.h"
 #include "storage/meta/artifacts/deletion.h"
 #include "storage/meta/artifacts/objects.h"
@@ -281,6 +282,57 @@ bool deleted_forget(struct txn *t, int64_t repo_id)
     "CROSS JOIN deletion_store s ON s.store = u.store AND s.repo_id = r.id "                                 \
     "WHERE u.store = ?1 AND " KEEPS_BY_DEFAULT("r")
 
+#define SPARE_DELETIONS                                                                                      \
+    "SELECT id, bytes FROM deletion WHERE id IN (" SPARE_REPOSITORIES " UNION ALL " SPARE_FILES ")"
+#define SPARE_OVERWRITES SPARE_DELETIONS " AND reason = '" DELETION_OVERWRITE "' ORDER BY id"
+#define SPARE_IN_SHORTAGE                                                                                    \
+    SPARE_DELETIONS " AND id > (SELECT after_deletion_id FROM store_shortage WHERE store = ?1) "             \
+                    "AND id <= (SELECT last_deletion_id FROM store_shortage WHERE store = ?1) "              \
+                    "AND reason <> '" DELETION_OVERWRITE "'"
+
+/* Ends `q`. */
+static int64_t deletions_add_up(struct sql *q, int64_t enough_bytes)
+{
+    int64_t bytes = 0;
+
+    while (bytes < enough_bytes && sql_row(q))
+        bytes += sql_int(q, 1);
+    sql_end(q);
+    return bytes;
+}
+
+int64_t spare_overwritten_bytes(struct meta_reader *r, const char *store, int64_t enough_bytes)
+{
+    return deletions_add_up(sql_query(r, SPARE_OVERWRITES, store), enough_bytes);
+}
+
+int64_t spare_shortage_bytes(struct meta_reader *r, const char *store, int64_t enough_bytes)
+{
+    return deletions_add_up(sql_query(r, SPARE_IN_SHORTAGE, store), enough_bytes);
+}
+
+struct given_way {
+    int64_t deletions, bytes;
+    bool has_more;
+};
+
+/* Ends the deletions of `q` until they have `enough_bytes`, and ends `q`. */
+static struct given_way deletions_expire(struct txn *t, struct sql *q, int64_t enough_bytes)
+{
+    struct given_way sum = { 0 };
+
+    while (!sum.has_more && sum.bytes < enough_bytes && sql_row(q)) {
+        int64_t id = sql_int(q, 0);
+        sum.deletions++;
+        sum.bytes += sql_int(q, 1);
+        deletion_end(t, id, DELETION_EXPIRED);
+        deletion_empty(t, id, &(struct purged){ 0 });
+        sum.has_more = txn_spent(t);
+    }
+    sql_end(q);
+    return sum;
+}
+
 bool deletions_give_way(struct txn *t, const char *store, int64_t *ret_count)
 {
     for (int64_t id; (id = sql_number(t, SPARE_REPOSITORIES " UNION ALL " SPARE_FILES " LIMIT 1", store));) {
@@ -295,12 +347,21 @@ bool deletions_give_way(struct txn *t, const char *store, int64_t *ret_count)
 enum err op_deletion_give_way(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *store = arg_text(args, "store");
-    int64_t count = 0;
+    int64_t overwritten_bytes = arg_int(args, "overwritten_bytes", 0);
+    struct given_way sum = { 0 };
 
     if (!store)
         return fail(why, ERR_BAD_REQUEST, "deletion.give_way: no store");
-    bool more = deletions_give_way(t, store, &count);
-    *ret_result = json_pack("{s:I, s:b}", "deletions", (json_int_t)count, "more", more);
+    if (overwritten_bytes > 0) {
+        sum = deletions_expire(t, sql_query(t, SPARE_OVERWRITES, store), overwritten_bytes);
+        shortage_release(t, store, sum.bytes);
+    } else if (json_flag_at(args, "made_in_shortage")) {
+        sum = deletions_expire(t, sql_query(t, SPARE_IN_SHORTAGE, store), INT64_MAX);
+        shortage_release(t, store, 0); /* The operator's next deletions must give way too. */
+    } else {
+        sum.has_more = deletions_give_way(t, store, &sum.deletions);
+    }
+    *ret_result = json_pack("{s:I, s:b}", "deletions", (json_int_t)sum.deletions, "more", sum.has_more);
     return OK;
 }
 

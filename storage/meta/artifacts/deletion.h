@@ -79,6 +79,11 @@ void deleted_review_repository(struct txn *t, int64_t repo_id, const json_t *old
 void deleted_review_owner(struct txn *t, const char *owner); /* purges the files that this user uploaded */
 bool deleted_reviews_run(struct txn *t);                     /* true: more may be left */
 
+/* --- repositories/shortage.c --- */
+
+/* Notes that files have given way for the store's shortage. */
+void shortage_release(struct txn *t, const char *store, int64_t bytes);
+
 /* --- repositories/deleted_repository.c --- */
 
 /* Call it before the repository's row is deleted. False: the repository cannot be kept. */

@@ -6,6 +6,7 @@
 #include "pantera/meta/artifacts/build_cache.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/fleet/need.h"
+#include "storage/meta/artifacts/deletion.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
@@ -35,7 +36,25 @@ struct cache_size *cache_sizes(struct meta_reader *r, struct arena *a, unsigned 
     return list;
 }
 
-/* A file that upstream has removed is protected from eviction only while its proxy has `keep_vanished`. */
+int64_t caches_in_stores(struct meta_reader *r, const char *stores, json_t *repo_ids)
+{
+    int64_t bytes = 0;
+    struct sql *q = sql_query(r,
+                              "SELECT r.id, sum(u.bytes) FROM store_usage u CROSS JOIN repository r "
+                              "ON r.id = u.repo_id WHERE u.store IN (SELECT value FROM json_each(?)) "
+                              "AND NOT EXISTS (SELECT 1 FROM read_only WHERE repo_id IN (0, r.id)) "
+                              "AND " IS_CACHE " GROUP BY r.id",
+                              stores);
+
+    while (sql_row(q)) {
+        json_array_append_new(repo_ids, json_integer(sql_int(q, 0)));
+        bytes += sql_int(q, 1);
+    }
+    sql_end(q);
+    return bytes;
+}
+
+/* A quota spares a file that upstream has removed only while its proxy has `keep_vanished`. */
 #define KEEPING_PROXIES "SELECT id FROM repository WHERE json_extract(config, '$.repo.cache.keep_vanished')"
 
 bool cache_keeps_vanished(struct meta_reader *r, int64_t repo_id)
@@ -61,12 +80,19 @@ struct cache_copy cache_copy_origin(struct meta_reader *r, struct arena *a, int6
 }
 
 struct candidate_search {
-    const char *repo_ids;
-    int64_t now_ms;
+    const struct eviction_scope *scope;
     struct cache_copy *list;
     unsigned limit, count;
     int64_t offset; /* the copies that have been looked at */
 };
+
+/* ?2 is the present time, and ?6 has the stores. A proxy's file without a URL cannot be asked for. */
+#define MAY_LEAVE_CACHE "(ifnull(u.kept_until_ms, 0) <= ?2 OR a.repo_id NOT IN (" KEEPING_PROXIES "))"
+#define MAY_LEAVE_STORE                                                                                      \
+    "ifnull(u.kept_until_ms, 0) <= ?2 "                                                                      \
+    "AND (u.url NOT NULL OR a.repo_id IN (SELECT id FROM repository r WHERE " IS_BUILD_CACHE(                \
+        "r") ")) "                                                                                           \
+             "AND (SELECT store FROM blob WHERE id = a.blob_id) IN (SELECT value FROM json_each(?6))"
 
 /* False: this was the last page. */
 static bool candidates_add_page(struct meta_reader *r, struct arena *a, struct candidate_search *s)
@@ -77,9 +103,11 @@ static bool candidates_add_page(struct meta_reader *r, struct arena *a, struct c
                               "u.remote, ifnull(u.asked, u.url) FROM " COPIES
                               " LEFT JOIN upstream u ON u.repo_id = a.repo_id AND u.path = a.path "
                               "WHERE a.repo_id IN (SELECT value FROM json_each(?1)) "
-                              "AND (ifnull(u.kept_until_ms, 0) <= ?2 OR a.repo_id NOT IN (" KEEPING_PROXIES
-                              ")) ORDER BY used, a.modified_ms LIMIT ?3 OFFSET ?4",
-                              s->repo_ids, s->now_ms, (int64_t)s->limit, s->offset);
+                              "AND (?5 = 0 OR a.modified_ms <= ?5) "
+                              "AND iif(?6 IS NULL, " MAY_LEAVE_CACHE ", " MAY_LEAVE_STORE ") "
+                              "ORDER BY used, a.modified_ms LIMIT ?3 OFFSET ?4",
+                              s->scope->repo_ids, s->scope->now_ms, (int64_t)s->limit, s->offset,
+                              s->scope->fetched_until_ms, s->scope->short_stores);
 
     for (; sql_row(q); s->offset++)
         if (!image_need_of(r, a, sql_int(q, 0), sql_str(q, 3, NULL), NEED_REPORTED).summary)
@@ -95,10 +123,11 @@ static bool candidates_add_page(struct meta_reader *r, struct arena *a, struct c
 }
 
 /* A running pod pulls nothing, so the images in use can fill whole pages of the least recently used files. */
-struct cache_copy *eviction_candidates(struct meta_reader *r, struct arena *a, const char *repo_ids,
-                                       int64_t now_ms, unsigned limit, unsigned *ret_count)
+struct cache_copy *eviction_candidates(struct meta_reader *r, struct arena *a,
+                                       const struct eviction_scope *scope, unsigned limit,
+                                       unsigned *ret_count)
 {
-    struct candidate_search s = { repo_ids, now_ms, arena_alloc(a, limit * sizeof *s.list), limit };
+    struct candidate_search s = { scope, arena_alloc(a, limit * sizeof *s.list), limit };
     bool has_more = true;
 
     while (has_more && s.count == 0)
@@ -137,18 +166,19 @@ static bool lists_editions(struct txn *t, int64_t repo_id, const char *path)
 }
 
 /* The policy still needs the release date and the digests of a package's file, and its cooldown rows. */
-static bool copy_evict(struct txn *t, const json_t *copy)
+static bool copy_evict(struct txn *t, const json_t *copy, int64_t *evicted_bytes)
 {
     int64_t repo_id = arg_int(copy, "repo_id", 0);
     const char *path = arg_text(copy, "path");
-    struct sql *q =
-        sql_query(t,
-                  "SELECT " USED_MS ", a.doc IS NULL FROM " COPIES " JOIN repository r ON r.id = a.repo_id "
-                  "WHERE a.repo_id = ? AND a.path = ? AND " IS_CACHE,
-                  repo_id, path);
+    struct sql *q = sql_query(t,
+                              "SELECT " USED_MS ", a.doc IS NULL, a.size FROM " COPIES
+                              " JOIN repository r ON r.id = a.repo_id "
+                              "WHERE a.repo_id = ? AND a.path = ? AND " IS_CACHE,
+                              repo_id, path);
 
     bool unused = sql_row(q) && sql_int(q, 0) <= arg_int(copy, "used_ms", 0);
     bool hidden = unused && sql_int(q, 1);
+    int64_t size = unused ? sql_int(q, 2) : 0;
     sql_end(q);
     if (!unused || read_only_refuses(t, repo_id, NULL) ||
         needed_image_refuses(t, repo_id, path, NEED_REPORTED, NULL) != OK)
@@ -162,6 +192,7 @@ static bool copy_evict(struct txn *t, const json_t *copy)
     if (!lists_editions(t, repo_id, path))
         check(!sql_run(t, "DELETE FROM upstream WHERE repo_id = ? AND path = ? AND (? OR released_ms = 0)",
                        repo_id, path, hidden));
+    *evicted_bytes += size;
     return true;
 }
 
@@ -176,6 +207,8 @@ static bool copy_keep(struct txn *t, const json_t *copy)
 enum err op_cache_evict(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     json_t *copies = json_object_get(args, "copies"), *copy;
+    const char *short_store = arg_text(args, "short_store");
+    int64_t bytes = 0;
     size_t i;
 
     if (!json_is_array(copies) || json_array_size(copies) > EVICTION_BATCH)
@@ -183,11 +216,13 @@ enum err op_cache_evict(struct txn *t, const json_t *args, json_t **ret_result, 
                     EVICTION_BATCH);
     json_t *done = json_array();
     json_array_foreach (copies, i, copy) {
-        bool changed = json_object_get(copy, "keep_ms") ? copy_keep(t, copy) : copy_evict(t, copy);
+        bool changed = json_object_get(copy, "keep_ms") ? copy_keep(t, copy) : copy_evict(t, copy, &bytes);
         json_array_append_new(done, json_boolean(changed));
         if (txn_spent(t))
             break;
     }
+    if (short_store && bytes > 0)
+        shortage_release(t, short_store, bytes);
     *ret_result =
         json_pack("{s:o, s:b}", "done", done, "more", json_array_size(done) < json_array_size(copies));
     return OK;

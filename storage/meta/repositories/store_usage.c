@@ -90,6 +90,11 @@ struct store_usage repository_usage_get(struct meta_reader *r, int64_t repo_id)
     return usage;
 }
 
+int64_t repository_file_count(struct meta_reader *r, int64_t repo_id)
+{
+    return sql_number(r, "SELECT sum(files) FROM store_usage WHERE repo_id = ?", repo_id);
+}
+
 int64_t repository_quota(struct meta_reader *r, int64_t repo_id)
 {
     return sql_number(r, "SELECT config ->> '$.repo.quota' FROM repository WHERE id = ?", repo_id);

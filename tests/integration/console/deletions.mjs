@@ -18,7 +18,7 @@ async function remove(name, promise) {
 }
 
 async function undoAtOnce() {
-  await remove('many', 'This can be undone for 7 days, unless the storage fills up.');
+  await remove('many', 'This can be undone for 7 days, unless the storage is already full.');
   await see('“many” was deleted.');
   await inspect('deletions-offer');
   await press('Undo');

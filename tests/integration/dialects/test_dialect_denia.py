@@ -2,11 +2,13 @@
 """Denia's API (api/dialects/denia) where the contract suite cannot look: the first administrator of a
 cluster, and an external registry."""
 
+import hashlib
+import itertools
 import json
 from concurrent.futures import ThreadPoolExecutor
 
 from oci import Skopeo, push_image, make_repo
-from pantera import PASSWORD, Client
+from pantera import PASSWORD, Client, wait_until
 
 TOKEN = "5" * 64
 
@@ -79,3 +81,29 @@ def test_external_registry(make_node, tmp_path):
     done = ask(node, "POST", "/oci/cache/gc?min_age_secs=0", None, dev.authorization).json()
     assert (done["deleted_entries"], done["entries"]) == (status["entries"], 0)
     skopeo.run("copy", "--src-tls-verify=false", "--src-creds", f"dev:{PASSWORD}", image, "dir:again")
+
+
+def test_the_cache_cleanup_follows_the_rules_of_eviction(make_bench):
+    bench = make_bench()
+    auth, blob = bench.admin.authorization, b"layer"
+    path = f"app/blobs/sha256:{hashlib.sha256(blob).hexdigest()}"
+    bench.up.files[f"v2/{path}"] = blob
+    for name in "frozen", "keeping", "plain":
+        bench.repository("docker-proxy", name, remotes=[{"url": bench.up.url}],
+                         cache={"keep_vanished": name == "keeping"})
+        bench.admin.get(f"/v2/{name}/{path}")
+    bench.repository("docker", "hosted")
+    for name in "frozen", "hosted":
+        bench.admin.must("PUT", f"/repositories/{name}/read-only", {"reason": "frozen"})
+    wait_until("three cached files",
+               lambda: ask(bench.node, "GET", "/oci/cache/status", None, auth).json()["entries"] == 3)
+    bench.up.files.clear()
+
+    for route, age in itertools.product(["/oci/cache/gc", "/registry/gc"], ["1d", "-1", "1.5", ""]):
+        assert ask(bench.node, "POST", f"{route}?min_age_secs={age}", None, auth).status == 400
+    assert ask(bench.node, "POST", "/registry/gc", None, auth).status == 200
+    assert ask(bench.node, "POST", "/oci/cache/gc", None, auth).json()["deleted_entries"] == 0
+    done = ask(bench.node, "POST", "/oci/cache/gc?min_age_secs=0", None, auth).json()
+    assert [done[key] for key in ("scanned_entries", "deleted_entries", "deleted_bytes")] == [2, 1, len(blob)]
+    for name, status in ("frozen", 200), ("keeping", 200), ("plain", 404):
+        assert bench.admin.repo("GET", f"/v2/{name}/{path}").status == status

@@ -9,7 +9,7 @@ import pytest
 from backup_site import QUICK_GC, BackupSite
 from backups import put_storage
 from compat_releases import RELEASES
-from deletions import Deletions, delete_for_good
+from deletions import delete_for_good
 from failing_bucket import FailingBucket
 from minio import Minio
 from ownership import clone_of, wait_claim, wait_renewals
@@ -96,10 +96,11 @@ def test_an_unknown_rejection_needs_the_operator(make_site, bucket):
     fill(site, bucket, UNKNOWN)
     site.cli()("storage", "allow-deletions", "backups")
     delete_for_good(site.admin, "/files/purged")
-    delete(site, "old")
     wait_collector_error(site, "run `pantera storage allow-deletions default`")
-    assert has(bucket, "old") and has(bucket, "purged") and Deletions(site.admin, "files").kept()
+    assert has(bucket, "purged")
     site.cli()("storage", "allow-deletions", "default")
+    wait_until("a shortage", lambda: "shortage" in str(site.admin.must("GET", "/storages")))
+    delete(site, "old")
     wait_until("the objects are deleted", lambda: not has(bucket, "old") and not has(bucket, "purged"))
 
 

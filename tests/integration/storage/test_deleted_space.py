@@ -1,24 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Deleted files take space for seven days, unless a purge, a setting or a full storage ends that sooner."""
+"""Deleted files take space for seven days, unless a purge or a setting ends that sooner."""
 import glob
 import json
 import os
 import shutil
 import time
-from contextlib import ExitStack, closing, suppress
+from contextlib import suppress
 
 import pytest
 
 from backups import back_up, folder_storage, put_storage
 from command_line import FAILED
 from deletions import Deletions
-from disks import leave
 from drivers import FORMATS
-from failing_bucket import FailingBucket
 from fake_clock import Clock, stopped_replica
-from format_bench import Bench
 from image_site import QUICK_GARBAGE
-from pantera import PASSWORD, Client, figure_of, wait_until
+from pantera import PASSWORD, Client, wait_until
 
 MIB = 1 << 20
 NPM = next(kind for kind in FORMATS if kind.name == "npm")
@@ -131,30 +128,6 @@ def test_only_an_erasure_purges_what_a_user_has_uploaded(make_bench):
     expect_objects(bench, b"leaver")
 
 
-def test_a_full_volume_purges_only_what_the_default_keeps(make_bench, small_disk):
-    volume = small_disk(250)
-    bench = make_bench(QUICK_GARBAGE | {"storage": {"type": "fs", "path": f"{volume}/blobs"}})
-    spare = deleted(bench, "spare", os.urandom(30 * MIB))
-    wanted = deleted(bench, "wanted", b"w", keep_deleted="7d")
-    leave(volume, 30)  # The reserve is 16 MiB.
-    free_bytes = 'pantera_disk_free_bytes{volume="store default"}'
-    wait_until("the volume is measured", lambda: 0 < figure_of(bench.admin, free_bytes) < 32 * MIB)
-
-    def upload(size):
-        response = bench.admin.open(bench.node.port, "PUT", "/spare/new", None,
-                                   {"Content-Length": str(size), "Expect": "100-continue"})
-        bench.admin.close()
-        return response.status
-
-    assert upload(1000 * MIB) == 507  # It would not fit anyway.
-    time.sleep(2.5)  # The node looks every second.
-    assert state(bench, spare) == "kept"
-    assert upload(35 * MIB) == 507
-    wait_until("the deletion gives way", lambda: state(bench, spare) == "expired")
-    assert state(bench, wanted) == "kept"
-    wait_until("room", lambda: os.statvfs(volume).f_bavail * os.statvfs(volume).f_frsize > 55 * MIB)
-
-
 def test_an_endless_upload_purges_nothing_on_a_nearly_empty_volume(make_bench, small_disk):
     volume = small_disk(64)
     bench = make_bench({"storage": {"type": "fs", "path": f"{volume}/blobs"}})
@@ -164,27 +137,6 @@ def test_an_endless_upload_purges_nothing_on_a_nearly_empty_volume(make_bench, s
     bench.sign_in()
     time.sleep(3.5)  # The node looks every second.
     assert bench.admin.repo("GET", "/spare/endless").status == 404 and state(bench, spare) == "kept"
-
-
-def test_a_full_bucket_purges_only_what_the_default_keeps(make_cluster):
-    with closing(FailingBucket()) as bucket, ExitStack() as cleanup:
-        cluster = make_cluster(bucket.storage(), QUICK_GARBAGE)
-        follower = cluster.others(cluster.leader())[0]
-        bench = cleanup.enter_context(closing(Bench(follower, follower.admin())))
-        deleted(bench, "earlier", b"earlier")
-        deleted(bench, "wanted", b"wanted", keep_deleted="7d")
-        bench.admin.put_repo("gone")
-        bench.admin.put("/gone/file", b"repository")
-        bench.admin.put("/earlier/later", b"later")
-
-        bucket.rejections["PUT"] = 400, "XMinioAdminBucketQuotaExceeded"
-        assert bench.admin.repo("PUT", "/earlier/new", b"new").status == 507
-        assert bench.admin.repo("DELETE", "/earlier/later").status == 204
-        bench.admin.must("DELETE", "/repositories/gone")
-        contents = {b"earlier", b"wanted", b"repository", b"later"}
-        wait_until("freed space", lambda: contents & set(bucket.objects.copy().values()) == {b"wanted"}, 60)
-        assert bench.admin.must("GET", "/audit?action=deletion.give_way")["items"]
-        bucket.rejections.clear()
 
 
 @pytest.mark.parametrize("keys", [{}, {"keep_deleted": "7d"}], ids=("default", "explicit"))

@@ -92,7 +92,8 @@ static void eviction_obeys_the_last_inventory(void **state)
     connection_exec(fx->meta->connection.db, "UPDATE repository SET type = 'docker-proxy' WHERE id = 2");
     assert_int_equal(step(fx, 0, "app:1", "h"), OK);
     fx->now_ms += OFFLINE_AFTER_MS;
-    const struct cache_copy *first = eviction_candidates(fx->reader, &fx->arena, "[2]", 0, 1, &count);
+    const struct eviction_scope scope = { .repo_ids = "[2]" };
+    const struct cache_copy *first = eviction_candidates(fx->reader, &fx->arena, &scope, 1, &count);
     assert_int_equal(count, 1);
     assert_string_equal(first->path, "app/_tags/2");
     assert_int_equal(fx_run(fx, "cache.evict", json_pack("{s:o}", "copies", copies), NULL), OK);

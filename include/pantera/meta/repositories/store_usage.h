@@ -17,6 +17,7 @@ struct store_usage store_spare_get(struct meta_reader *r, const char *store);
 bool store_is_spare(struct meta_reader *r, const char *store); /* it has such files, and no others */
 /* True if the repository has a file in any store. */
 bool repository_has_files(struct meta_reader *r, int64_t repo_id);
+int64_t repository_file_count(struct meta_reader *r, int64_t repo_id); /* with indexes and hidden parts */
 /* As the dashboard counts them: without indexes and restorable files. */
 struct store_usage repository_usage_get(struct meta_reader *r, int64_t repo_id);
 int64_t repository_quota(struct meta_reader *r, int64_t repo_id); /* in bytes; 0: it has none */
