@@ -3,20 +3,22 @@
 content, then the deletions that were made to get room. Everything else stays."""
 import itertools
 import os
+import pathlib
 import re
 import threading
 import time
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager, suppress
 
 import pytest
 
 from backups import put_storage
 from deletions import Deletions
 from disks import leave
+from drivers import FORMATS
 from failing_bucket import FailingBucket
 from format_bench import Bench
 from image_site import QUICK_GARBAGE
-from pantera import figure_of, wait_until
+from pantera import PASSWORD, USER, figure_of, wait_until
 
 MIB = 1 << 20
 QUOTA_EXCEEDED = (400, "XMinioAdminBucketQuotaExceeded")
@@ -293,3 +295,40 @@ def test_a_proxy_keeps_its_files_while_its_upstream_is_down(on_volume):
     wait_until("a shortage", lambda: shortage(bench))
     let_the_leader_answer()
     assert {path: bench.admin.get(f"/mirror{path}").body for path in files} == files
+
+
+# --- all formats ---
+
+def stored_contents(volume):
+    contents = set()
+    for path in pathlib.Path(volume).glob("blobs/**/blobs/??/*"):
+        with suppress(FileNotFoundError):  # The collector is at work.
+            contents.add(path.read_bytes())
+    return contents
+
+
+def test_the_proxies_of_all_formats_give_up_only_what_they_can_fetch_again(make_bench, on_volume, tmp_path):
+    bench, source, files = on_volume, make_bench(), {}
+    source.admin.folder = tmp_path
+    for kind, role in itertools.product(FORMATS, ["stays", "vanishes"]):
+        repo, package = f"{kind.name}-{role}", kind.packages[0]
+        source.repository(kind.name, repo)
+        assert kind.publish(source.admin, repo, package, "1.0.0", repo).status < 300
+        remote = {"url": f"http://{source.host}{kind.upstream(repo)}", "username": USER, "password": PASSWORD}
+        bench.repository(f"{kind.name}-proxy", repo, remotes=[remote])
+        kind.versions(bench.admin, repo, kind.proxied(repo, package))
+        response = kind.download(bench.admin, repo, kind.proxied(repo, package), "1.0.0")
+        assert response.status == 200, repo
+        files[repo] = response.body
+
+    def cached():
+        contents = stored_contents(bench.volume)
+        return {repo for repo, data in files.items() if data in contents}
+
+    wait_until("all files are cached", lambda: cached() == set(files))
+    vanished = {repo for repo in files if repo.endswith("-vanishes")}
+    for repo in vanished:
+        source.admin.must("DELETE", f"/repositories/{repo}")
+    leave(bench.volume, 6)
+    wait_until("evictions", lambda: cached() <= vanished)
+    assert cached() == vanished
