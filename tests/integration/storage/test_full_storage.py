@@ -177,6 +177,20 @@ def test_a_full_bucket_with_a_busy_proxy(make_cluster, rejects_markers):
         drill(with_repositories(bench), operator, unit)
 
 
+def test_a_node_whose_only_disk_is_full_recovers_by_itself(make_bench, small_disk):
+    """Once the node has used its reserve file, it needs room for that file too."""
+    volume = small_disk(300)
+    bench = with_repositories(make_bench(QUICK_GARBAGE | {"home": f"{volume}/data"}))
+    for number in range(20):
+        fetch(bench, f"/{number}", 5 * MIB)
+    bench.admin.put("/files/mistake", b"only copy")
+    mistake = delete(bench, "/files/mistake")
+    leave(volume, 10)
+    wait_until("an eviction", lambda: cached_bytes(bench, "mirror") < 100 * MIB)
+    wait_until("room", lambda: upload(bench, "/files/new", MIB) == 201)
+    assert cached_bytes(bench, "mirror") > 0 and state(bench, mistake) == "kept"
+
+
 # --- large uploads ---
 
 def test_a_large_upload_takes_room_only_if_it_can_get_enough(on_volume):
