@@ -66,7 +66,9 @@ def cached_bytes(bench, repo):
 def fetch(bench, path, size):
     """Has the proxy `mirror` cache a new file, and returns its content."""
     data = bench.up.files[path[1:]] = os.urandom(size)
+    before = cached_bytes(bench, "mirror")
     assert bench.admin.get(f"/mirror{path}").body == data
+    wait_until("the file is stored", lambda: cached_bytes(bench, "mirror") == before + size)
     return data
 
 
