@@ -221,7 +221,7 @@ def test_overwritten_content_gives_way_after_the_caches_and_oldest_first(on_volu
     bench = on_volume
     for name in "first", "second":
         bench.admin.put(f"/files/{name}", os.urandom(6 * MIB))
-        bench.admin.put(f"/files/{name}", b"new")
+        bench.admin.put(f"/files/{name}", name.encode())
     second, first = Deletions(bench.admin, "files").kept()
     fetch(bench, "/file", 6 * MIB)
     leave_for_uploads(bench, 1)
