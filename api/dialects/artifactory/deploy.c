@@ -19,6 +19,7 @@
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/packages/model.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/if_match.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/stage.h"
 #include "pantera/registry/task.h"
@@ -31,6 +32,7 @@ struct deploy {
     struct repo_ref repo;   /* takes the file */
     const char *path;       /* as asked; at the end as stored */
     json_t *properties;
+    struct put_condition condition; /* of a deploy by the digest */
     int status;
     const char *body; /* of the format's answer; NULL: it had none */
 };
@@ -213,6 +215,8 @@ static void refuse_link(struct http_request *req)
                  &why);
 }
 
+/* PRECONDITION also means that the source has changed. Then the client sends the file, and the upload checks
+ * the condition again. */
 static void on_linked(enum err e, const struct why *why, void *arg)
 {
     struct linking *l = arg;
@@ -238,6 +242,7 @@ static void on_held(enum err e, const struct why *why, void *arg)
         return;
     }
     struct commit *c = commit_new(w, to, l->task.req);
+    commit_put_condition(c, l->deploy->path, l->deploy->condition);
     commit_link(c, l->deploy->path, from, l->from_path, l->sha256, &(struct commit_what){ 0 });
     commit_run(c, on_linked, l);
 }
@@ -285,9 +290,17 @@ static void link_upload(struct deploy *d)
     const struct repo *to = upload_repo(req, d->asked_repo);
     struct registry_place places[PLACES_MAX];
     struct digest_values digests;
+    struct why why;
 
     if (!to || !reach_admits(req, d->path, NULL, reply_fail))
         return;
+    enum err e = put_condition_read(req, &req->arena, &d->condition, &why);
+    if (e == OK)
+        e = put_condition_check(d->condition, w, to, d->path, &why);
+    if (e != OK) {
+        reply_refuse(req, e, &why);
+        return;
+    }
     unsigned count = digest_read(req, &digests)
                          ? registry_places(w->registry, &req->arena, to, &digests, PLACES_MAX, places)
                          : 0;

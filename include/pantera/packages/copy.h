@@ -20,6 +20,7 @@ struct copy_order {
     const char *to_package, *to_version; /* another image or tag; NULL: the same */
     const char *to_path;                 /* NULL: the same */
     bool move;
+    bool if_absent; /* PRECONDITION if the target has one of the files */
     bool dry_run; /* changes nothing. It does not try the policy `never`, the quota and the read-only mode */
     bool finds_left_behind;
 };

@@ -302,7 +302,8 @@ static void transfer(struct http_request *req, const struct repo *repo, const ch
                                       .to = name,
                                       .path = without_slash(req, target),
                                       .to_path = destination_of(req),
-                                      .move = strcmp(req->method_text, "MOVE") == 0 };
+                                      .move = strcmp(req->method_text, "MOVE") == 0,
+                                      .if_absent = overwrite && strcmp(overwrite, "F") == 0 };
     struct transfer *t = req->context = arena_alloc(&req->arena, sizeof *t);
     struct registry_entry existing;
 
@@ -315,7 +316,7 @@ static void transfer(struct http_request *req, const struct repo *repo, const ch
     *t = (struct transfer){ .repo = repo_ref_of(repo),
                             .moved_folder = order.move && is_folder ? order.path : NULL,
                             .replaces = exists };
-    if (exists && overwrite && strcmp(overwrite, "F") == 0)
+    if (exists && order.if_absent)
         reply_fail_text(req, ERR_PRECONDITION, "'%.200s' already exists", order.to_path);
     else if (exists && folder_has_files(req, repo, order.to_path))
         reply_fail_text(req, ERR_CONFLICT, "'%.200s' is a folder with files; delete them first",

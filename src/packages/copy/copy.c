@@ -377,6 +377,8 @@ static enum err file_compare(struct copying *c, struct step *s, const struct rep
     hex_encode(s->file.digests.sha256, 32, s->source.sha256);
     if (!registry_stat(c->task.worker->registry, &c->try_arena, to, s->item.to, &stat))
         hex_encode(stat.digests.sha256, 32, s->target.sha256);
+    if (c->order.if_absent && *s->target.sha256)
+        return fail(&c->why, ERR_PRECONDITION, "'%.200s' already exists", s->item.to);
     if (entries_differ(s) && is_immutable(c, s, to))
         s->item.rule = FILE_KEEP;
     bool stays = s->item.rule == FILE_KEEP || s->item.includes; /* until the entries have been compared */

@@ -5,6 +5,7 @@
 #define PACKAGES_PUBLICATION_H
 
 #include "pantera/meta/artifacts/deleted.h"
+#include "pantera/registry/if_match.h"
 #include "src/packages/publish/body.h"
 
 enum publication_state { RECEIVE, SEAL, INSPECT, COMPARE, STORE, COMMIT, INDEX, STATES };
@@ -84,6 +85,7 @@ struct publication {
     const char *queued;      /* the package whose entries in the indexes of the repository must change */
     const char *if_match;    /* of a DELETE, until its first commit; or NULL */
     unsigned deleted_before; /* without those that package_document.change has added */
+    struct put_condition condition; /* for the file that is the body of a PUT */
     struct deleted_choice restores_from;
     enum err err;
     struct why why;

@@ -525,6 +525,13 @@ void package_publish(struct http_request *req, const struct repo *repo, const ch
     p->upload.query = arena_strdup(&p->upload.arena, req->query);
     if (kind->begin)
         kind->begin(&p->upload, req, repo);
+    enum err e = req->method == HTTP_M_PUT && body == PUBLISH_FILE
+                     ? put_condition_read(req, &p->upload.arena, &p->condition, &why)
+                     : OK;
+    if (e != OK) {
+        publication_end(p, e, &why);
+        return;
+    }
     if (body == PUBLISH_FILE) {
         p->upload.file_name = path_file_name(p->upload.path);
         stage_body(req, repo, kind->file_limit, kind->digests, NULL, on_file, p);
@@ -536,7 +543,7 @@ void package_publish(struct http_request *req, const struct repo *repo, const ch
     }
     p->dividing = true;
     p->body = (struct body){ .upload = &p->upload, .kind = kind, .file = file_bytes, .arg = p };
-    enum err e = body_init(&p->body, type, &why);
+    e = body_init(&p->body, type, &why);
     int64_t others = (int64_t)(kind->text_limit + KIB(64));
     if (e)
         publication_end(p, e, &why);

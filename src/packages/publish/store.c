@@ -273,6 +273,12 @@ static bool held_refresh(struct publication *p, const struct repo *repo, struct 
                         wall_ms > settled_ms ? wall_ms : settled_ms);
 }
 
+/* The other files of an upload are derived from the request's body, or were uploaded earlier. */
+static bool is_body(const struct named *n)
+{
+    return !n->file.data && !n->from;
+}
+
 /* Decides what the commit does with a file. Sets *needs_commit unless there is nothing to do. */
 static enum err named_compare(struct publication *p, const struct repo *repo, struct named *n,
                               bool *needs_commit)
@@ -280,6 +286,8 @@ static enum err named_compare(struct publication *p, const struct repo *repo, st
     enum err e = replacement_check(p, repo, n->file.path);
 
     n->is_renewed = false;
+    if (e == OK && is_body(n))
+        e = put_condition_check(p->condition, p->worker, repo, n->file.path, &p->why);
     if (e == OK)
         e = file_compare(p, repo, n, &p->why);
     if (e == OK && n->from && !n->held)
@@ -412,6 +420,8 @@ void named_add(struct publication *p, struct commit *c, const struct named *n)
     char hex[65];
 
     hex_encode(n->sha256, 32, hex);
+    if (is_body(n))
+        commit_put_condition(c, f->path, p->condition);
     if (n->is_renewed) /* the client may lack the right to replace other bytes */
         commit_expect(c, f->path, true, hex);
     if (n->held)

@@ -15,6 +15,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/http/record.h"
 #include "pantera/meta/repositories/settings.h"
+#include "pantera/registry/if_match.h"
 #include "pantera/registry/put_stage.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/task.h"
@@ -34,8 +35,7 @@ struct receive { /* what the client asked for; the request's memory */
     const char *path, *content_type, *owner, *op;
     void (*take)(struct imported *m);
     json_t *session;
-    bool if_absent;
-    const char *if_sha256;
+    struct put_condition condition;
     struct digest_values expected;
     int64_t size; /* -1: not announced */
     registry_put_cb *done;
@@ -79,8 +79,9 @@ static void put_commit(struct http_request *req, const struct receive *r, struct
     result_of(s, &p->result);
     json_object_set_new(args, "repo_id", json_integer(r->repo.id));
     json_object_set_new(args, "owner", r->owner ? json_string(r->owner) : json_null());
-    json_object_set_new(args, "if_sha256", r->if_sha256 ? json_string(r->if_sha256) : json_null());
-    json_object_set_new(args, "if_absent", json_boolean(r->if_absent));
+    json_object_set_new(args, "if_sha256",
+                        r->condition.if_sha256 ? json_string(r->condition.if_sha256) : json_null());
+    json_object_set_new(args, "if_absent", json_boolean(r->condition.if_absent));
     if (r->session)
         json_object_set(args, "session", r->session);
     json_object_set_new(args, "_audit", audit_envelope(req));
@@ -142,24 +143,6 @@ static void on_received(struct http_request *req, struct stage *s, enum err e, c
     }
 }
 
-/* RFC 9110 §13.1. The operation checks the conditions, because it sees the current rows. Supported
- * are "If-None-Match: *", and If-Match with one entity tag of ours, a SHA-256. */
-static enum err put_conditions(struct http_request *req, struct receive *r, struct why *why)
-{
-    const char *none = http_header(req, "if-none-match"), *match = http_header(req, "if-match");
-    size_t n = match ? strlen(match) : 0;
-
-    if (none && strcmp(none, "*") != 0)
-        return fail(why, ERR_BAD_REQUEST, "a PUT request only supports \"*\" in If-None-Match");
-    r->if_absent = none != NULL;
-    if (!match)
-        return OK;
-    if (n != 66 || match[0] != '"' || match[65] != '"')
-        return fail(why, ERR_PRECONDITION, "If-Match is not an ETag issued by this server");
-    r->if_sha256 = arena_strndup(&req->arena, match + 1, 64);
-    return OK;
-}
-
 static enum err put_check(struct http_request *req, const struct repo *repo, struct receive *r,
                           const struct digest_values *expected, struct why *why)
 {
@@ -177,7 +160,7 @@ static enum err put_check(struct http_request *req, const struct repo *repo, str
     if (r->take && (http_header(req, "if-match") || http_header(req, "if-none-match")))
         return fail(why, ERR_BAD_REQUEST,
                     "If-Match and If-None-Match are not supported for imports into this repository");
-    return put_conditions(req, r, why);
+    return put_condition_read(req, &req->arena, &r->condition, why);
 }
 
 static struct receive *receive_new(struct http_request *req, const struct repo *repo, const char *path,
