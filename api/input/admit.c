@@ -80,6 +80,11 @@ static bool admits_purger(struct http_request *req)
     return artifacts_repo(req, REPO_DELETE);
 }
 
+static bool admits_freer(struct http_request *req)
+{
+    return may(req->principal, PERM_ADMIN) ? admits_reader(req) : admits_deleter(req);
+}
+
 static bool admits_state_change(struct http_request *req)
 {
     return artifacts_part_named(req, req->params[1], req->method == HTTP_M_PUT ? REPO_WRITE : REPO_YANK);
@@ -108,6 +113,7 @@ static const struct admission {
     { packages_delete, admits_deleter },
     { restore_files_post, admits_restorer },
     { deleted_purge_post, admits_purger },
+    { free_version_post, admits_freer },
     { deletions_undo, deletions_undo_admits },
     { deletions_purge, deletions_purge_admits },
     { packages_yank_post, admits_state_change },

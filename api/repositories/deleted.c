@@ -15,10 +15,12 @@
 #include "pantera/format.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/manifest.h"
+#include "pantera/meta/artifacts/pin_preview.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/repositories/identity.h"
 #include "pantera/packages/package.h"
 #include "pantera/packages/package_restore.h"
+#include "pantera/registry/reach.h"
 
 enum { ROWS = 500 };
 
@@ -195,9 +197,35 @@ static void on_freed(struct http_request *req, json_t *result)
     reply_done(req, 200, json_incref(result));
 }
 
+/* Whoever may delete a version may free it, unless it was promoted. `args` are those of pin.free. */
+static enum err deleter_check(struct http_request *req, const json_t *args, struct why *why)
+{
+    enum { PINS_MAX = 5000 };
+    const char *path = json_string_at(args, "path"), *package = json_string_at(args, "package");
+    struct pinned_file *pins;
+    unsigned count = pin_free_preview(worker_of(req)->reader, &req->arena, args, PINS_MAX, &pins);
+    bool is_allowed = count > 0 || reach_has(req->reach, path, package), is_promoted = false;
+
+    for (const struct pinned_file *pin = pins; count > 0 && pin < pins + count; pin++) {
+        const struct artifact_label file = { .path = pin->path, .name = pin->package };
+        is_allowed = is_allowed && reach_has_file(req->reach, &file);
+        is_promoted = is_promoted || pin->is_promoted;
+    }
+    if (!is_allowed)
+        return reach_refusal(req->reach, req, path ? path : json_get_text(args, "package"), why);
+    if (is_promoted)
+        return fail(why, ERR_FORBIDDEN,
+                    "permission denied: only an administrator can free a promoted version");
+    if (count == PINS_MAX)
+        return fail(why, ERR_FORBIDDEN,
+                    "permission denied: only an administrator can free %d files or more at once", PINS_MAX);
+    return OK;
+}
+
 void free_version_post(struct http_request *req)
 {
-    const struct repo *repo = artifacts_repo(req, REPO_READ);
+    bool is_admin = may(req->principal, PERM_ADMIN);
+    const struct repo *repo = is_admin ? artifacts_repo(req, REPO_READ) : artifacts_part(req, REPO_DELETE);
     const char *text = json_string_at(req->call->body, "path"), *path = NULL;
     const char *package = json_string_at(req->call->body, "package");
     const char *version = json_string_at(req->call->body, "version");
@@ -209,8 +237,14 @@ void free_version_post(struct http_request *req)
         package = package_key(&req->arena, repo->type, package);
         version = version_key(&req->arena, repo->type, version);
     }
-    api_propose(req, is_group ? "owner.forget" : "pin.free",
-                json_pack("{s:I, s:s*, s:s*, s:s*}", "repo_id", (json_int_t)repo->id, "path", path, "package",
-                          package, "version", version),
-                on_freed);
+    json_t *args = json_in(&req->arena, json_pack("{s:I, s:s*, s:s*, s:s*}", "repo_id", (json_int_t)repo->id,
+                                                  "path", path, "package", package, "version", version));
+    struct why why;
+    enum err e = OK;
+    if (!is_admin)
+        e = is_group ? refusal(req->principal, PERM_ADMIN, &why) : deleter_check(req, args, &why);
+    if (e == OK)
+        api_propose(req, is_group ? "owner.forget" : "pin.free", json_incref(args), on_freed);
+    else
+        reply_refuse(req, e, &why);
 }

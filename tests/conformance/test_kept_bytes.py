@@ -2,13 +2,12 @@
 """Where a repository promises it, a version keeps its bytes after deletions, promotions and respellings."""
 import hashlib
 import json
-import re
-import shlex
 import uuid
 
 import pytest
 
 from drivers import FORMATS
+from one_release import Releases
 from pydist import wheel
 from pypi_kit import form
 
@@ -18,69 +17,6 @@ KINDS = {kind.name: kind for kind in FORMATS}
 PINNED = [kind for kind in FORMATS if kind.name != "huggingface"]
 IMMUTABLE = [kind for kind in PINNED if kind.immutable]
 ONCE, KEEP = {"write_policy": "once"}, {"keep_deleted": "7d"}
-
-
-class Releases:
-    """One package in a new repository."""
-
-    def __init__(self, place, kind, package=None, **keys):
-        self.admin, self.kind, self.package = place.admin, kind, package or kind.packages[0]
-        self.repo = place.repository(kind, **keys)
-        self.api = f"/repositories/{self.repo}"
-        self.built = {}
-
-    def send(self, content, version="1.0.0", package=None):
-        """Builds each upload once, because an archive can contain the time."""
-        key = (package or self.package, version, content)
-        if key not in self.built:
-            self.built[key] = self.kind.requests(self.admin, self.repo, *key)
-        for request in self.built[key]:
-            response = self.admin.repo(*request)
-            if response.status >= 300:
-                break
-        return response
-
-    def publish(self, content, version="1.0.0"):
-        response = self.send(content, version)
-        assert response.status < 300, response
-
-    def refusal(self, content, version="1.0.0", package=None):
-        response = self.send(content, version, package)
-        assert response.status in (400, 403, 409, 422), response
-        return response
-
-    def served(self, version="1.0.0"):
-        response = self.kind.download(self.admin, self.repo, self.package, version)
-        return response.body if response.status == 200 else None
-
-    def names(self):
-        """The only version, as the API names it."""
-        if self.kind.name == "file":
-            return {"path": self.kind.file(self.package, "1.0.0")}
-        [package] = self.admin.must("GET", f"{self.api}/packages")["items"]
-        return {"package": package["name"], "version": package["latest"]}
-
-    def delete(self):
-        names = self.names()
-        if "path" in names:
-            self.admin.must("DELETE", f"{self.api}/artifacts", names)
-        else:
-            version = names["version"].replace("+", "%2B")
-            self.admin.must("DELETE", f"{self.api}/packages/{names['package']}?version={version}")
-
-    def copy_to(self, target, move):
-        return self.admin.api("POST", f"{self.api}/copy", {"to": target.repo, "move": move, **self.names()})
-
-    def free_as_told(self, refusal):
-        command = re.search(r"pantera (package|file) free [^\"\n]+", refusal.body.decode(errors="replace"))
-        assert command, refusal
-        _, noun, _, repo, *words = shlex.split(command[0])
-        body = dict(zip(["path"] if noun == "file" else ["package", "version"], words, strict=True))
-        has_more = True
-        while has_more:  # a busy leader can stop after any file of the version
-            freed = self.admin.must("POST", f"/repositories/{repo}/free", body)
-            assert freed["files"] > 0
-            has_more = freed["more"]
 
 
 @pytest.mark.parametrize(("kind", "keys"), [(k, ONCE) for k in PINNED] + [(k, KEEP) for k in IMMUTABLE],
@@ -200,8 +136,8 @@ def test_what_the_promise_does_not_cover_can_change(place, name, version, keys):
     releases.publish("second", version)
 
 
-def test_a_move_without_a_promise_leaves_the_version_free(place):
-    staging, releases = Releases(place, KINDS["npm"]), Releases(place, KINDS["npm"])
+def test_a_move_to_a_repository_that_allows_overwrites_leaves_the_version_free(place):
+    staging, releases = Releases(place, KINDS["npm"]), Releases(place, KINDS["npm"], write_policy="allow")
     staging.publish("first")
     assert staging.copy_to(releases, move=True).status == 200
     staging.publish("second")

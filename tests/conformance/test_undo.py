@@ -164,6 +164,9 @@ def test_an_undo_replaces_nothing_newer(place, kind):
     """Other content would be another commit in huggingface."""
     watched = WatchedRepository(place, kind)
     watched.delete_version("1.1.0")
+    if kind.immutable:  # It has been downloaded.
+        for copy in place.admin.must("GET", f"{watched.api}/deleted")["items"]:
+            place.admin.api("POST", f"{watched.api}/free", {"path": copy["path"]})
     watched.publish("1.1.0", "other")
     newer = watched.seen()
     assert newer["files"][1] not in (None, watched.before["files"][1])

@@ -631,7 +631,7 @@ static enum err item_inherit(struct txn *t, const json_t *item, const struct put
     tag_history_set_source(t, p->repo_id, p->path, original.repo_id);
     if (!image_reference_at(txn_arena(t), p->path).is_tag)
         manifest_kind_set(t, p->repo_id, p->path, manifest_kind_get(t, original.repo_id, original.path));
-    pin_promoted(t, original.repo_id, original.path, p->repo_id);
+    pin_promoted(t, original.repo_id, original.path, p->repo_id, p->path);
     properties_copy(t, original.repo_id, original.path, p->repo_id, p->path);
     import_label_copy(t, original.repo_id, original.path, p->repo_id, p->path);
     return file_authorship_copy(t, original.repo_id, original.path, p->repo_id, p->path);

@@ -3,6 +3,8 @@
  * its version cannot come back with other bytes.
  *
  *   promise    A repository makes it with a write policy or `keep_deleted`, unless it allows overwrites.
+ *   binding    A pin binds if its version was promoted or downloaded, or if the repository makes the promise.
+ *              Nodes report downloads a little later, so the upload decides this, and not the deletion.
  *   final      a file that is part of a version's bytes, and that an upload cannot overwrite. Only such files
  *              get pins, and only they are checked.
  *   spelling   one way to write a version. Clients may take "1.0" and "1.0.0" for the same (clients_confuse).
@@ -10,7 +12,7 @@
  *   holder     a stored file or a pin with the version and the variant of a new file
  *
  * pin_deleted and pin_promoted write pins. pin_refuses checks an upload, and pin_preview a dry run: both
- * reject a file whose holder has other bytes. op_pin_free removes pins. */
+ * reject a file whose binding holder has other bytes. op_pin_free removes pins. */
 #include "storage/meta/artifacts/pin.h"
 
 #include <string.h>
@@ -21,6 +23,7 @@
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/identity.h"
 #include "storage/meta/artifacts/arrival.h"
+#include "storage/meta/artifacts/same_bytes.h"
 #include "storage/meta/ops.h"
 
 #define DIGITS "0123456789"
@@ -32,7 +35,7 @@ struct pin_policy {
     const char *repo, *type;
     const struct meta_format *rules;
     bool is_once, allows_overwrites, has_pins;
-    bool promises;     /* that versions keep their bytes */
+    bool promises;     /* that all versions keep their bytes */
     bool allows_reuse; /* the setting publishing.reuse_versions: pins are neither written nor enforced */
 };
 
@@ -86,15 +89,21 @@ static const char *variant_of(const struct pin_policy *policy, const char *path)
     return policy->rules->variant ? policy->rules->variant(policy->arena, path) : path;
 }
 
+static bool can_have_final_files(const struct pin_policy *policy)
+{
+    return !policy->allows_overwrites && (policy->is_once || policy->rules->variant);
+}
+
 /* True if the file is part of a version's bytes, and an upload cannot overwrite it in this repository.
  * `is_immutable`: the write policy is once, without an exception for this file. */
 static bool is_final_if(const struct pin_policy *policy, const char *path, bool is_immutable)
 {
-    if (policy->allows_overwrites || !strstr(path, type_versions(policy->type)) || !variant_of(policy, path))
+    if (!can_have_final_files(policy) || !strstr(path, type_versions(policy->type)) ||
+        !variant_of(policy, path))
         return false;
     if (file_identify(policy->arena, policy->type, path).belongs_to)
         return false; /* signing the same bytes again gives another signature */
-    return policy->is_once ? is_immutable : policy->rules->variant != NULL;
+    return !policy->is_once || is_immutable;
 }
 
 static bool is_final(struct txn *t, const struct pin_policy *policy, const struct written_file *file)
@@ -187,28 +196,50 @@ static bool was_released(struct txn *t, const struct pin_policy *policy, const s
     return !is_incomplete;
 }
 
+/* The limit is for content that countless versions share, such as an empty archive. */
+#define FILES_WITH_SAME_BYTES                                                                                \
+    "(SELECT * FROM artifact INDEXED BY artifact_by_blob WHERE blob_id IN " BLOBS_WITH("?3") " LIMIT 100)"
+
+/* Releases before 0.9.0 wrote no pin for most promotions, but a copy has the path, the bytes and the date of
+ * its original. Two imports of one file have them too, and do not count. */
+static bool has_promoted_twin(struct txn *t, const struct written_file *file)
+{
+    return sql_exists(t,
+                      "SELECT 1 FROM artifact a CROSS JOIN " FILES_WITH_SAME_BYTES " twin "
+                      "CROSS JOIN repository r ON r.id = twin.repo_id "
+                      "WHERE a.repo_id = ?1 AND a.path = ?2 AND twin.repo_id <> ?1 AND twin.path = ?2 "
+                      "AND twin.created_ms = a.created_ms AND twin.modified_ms <> a.modified_ms "
+                      "AND (ifnull(a.origin, '') = '' OR ifnull(twin.origin, '') = '') "
+                      "AND r.type NOT LIKE '%-proxy' AND r.config ->> '$.repo.redeploy' IS NOT 'allow' "
+                      "AND r.config ->> '$.repo.write_policy' IS NOT 'allow'",
+                      file->repo_id, file->path, sql_bytes(file->sha256, 32));
+}
+
 void pin_deleted(struct txn *t, int64_t repo_id, const char *path)
 {
     struct pin_policy policy;
     struct written_file file;
 
-    if (policy_read(t, repo_id, &policy) && policy.promises && stored_file_read(t, repo_id, path, &file) &&
-        is_final(t, &policy, &file) && was_released(t, &policy, &file))
-        pin_write(t, &policy, &file, false);
+    if (policy_read(t, repo_id, &policy) && can_have_final_files(&policy) &&
+        stored_file_read(t, repo_id, path, &file) && is_final(t, &policy, &file) &&
+        was_released(t, &policy, &file))
+        pin_write(t, &policy, &file, has_promoted_twin(t, &file));
 }
 
-void pin_promoted(struct txn *t, int64_t from_repo_id, const char *path, int64_t to_repo_id)
+void pin_promoted(struct txn *t, int64_t from_repo_id, const char *from_path, int64_t repo_id,
+                  const char *path)
 {
+    struct written_file original, copy;
     struct pin_policy source, target;
-    struct written_file file;
 
-    if (!policy_read(t, to_repo_id, &target) || !target.promises || !policy_read(t, from_repo_id, &source) ||
-        !stored_file_read(t, from_repo_id, path, &file))
+    if (!policy_read(t, repo_id, &target) || !can_have_final_files(&target) ||
+        !stored_file_read(t, repo_id, path, &copy) || !is_final(t, &target, &copy))
         return;
-    struct written_file copy = file;
-    copy.repo_id = to_repo_id;
-    if (is_final(t, &source, &file) && is_final(t, &target, &copy))
-        pin_write(t, &source, &file, true);
+    if (repo_id != from_repo_id)
+        pin_write(t, &target, &copy, true);
+    if (policy_read(t, from_repo_id, &source) && stored_file_read(t, from_repo_id, from_path, &original) &&
+        is_final(t, &source, &original))
+        pin_write(t, &source, &original, true);
 }
 
 /* --- enforcing --- */
@@ -216,11 +247,34 @@ void pin_promoted(struct txn *t, int64_t from_repo_id, const char *path, int64_t
 /* A file or pin that holds the place of a new file. */
 struct holder {
     const char *path, *version, *package; /* path NULL: there is none */
-    bool has_same_bytes;
+    bool has_same_bytes, is_promoted, binds;
 };
 
-/* Reads the columns path, version, package and sha256, and ends `q`. Prefers a holder with the same bytes,
- * because a repository can have several spellings from before its promise. */
+/* Requests for headers alone leave a count of 0. Rows without `used_ms` are older than the counts. */
+#define DOWNLOADS_OF(paths)                                                                                  \
+    "SELECT 1 FROM (" paths ") f CROSS JOIN download d ON d.repo_id = ?1 AND d.path = f.path "               \
+    "WHERE d.count > 0 OR d.used_ms IS NULL"
+#define PINS_OF_VERSION                                                                                      \
+    "pin INDEXED BY pin_by_version WHERE repo_id = ?1 AND package = ?2 AND version_pattern = ?3 "            \
+    "AND version = ?4"
+
+/* True if a client has downloaded any file of the pin's version, whether that file is deleted or not. */
+static bool was_downloaded(const struct pin_policy *policy, const struct written_file *file,
+                           const struct holder *pin)
+{
+    struct sql *q = statement(
+        policy,
+        DOWNLOADS_OF("SELECT path FROM " PINS_OF_VERSION " UNION ALL "
+                     "SELECT path FROM artifact INDEXED BY artifact_by_folded_name WHERE repo_id = ?1 "
+                     "AND name = ?5 COLLATE NOCASE AND doc IS NOT NULL AND version = ?4"));
+
+    return sql_has_row(sql_with(q, file->repo_id, pin->package,
+                                version_pattern(policy->arena, policy->rules, pin->version), pin->version,
+                                file->name));
+}
+
+/* Reads the columns path, version, package, sha256 and is_promoted, and ends `q`. Prefers a holder with the
+ * same bytes, because a repository can have several spellings from before its promise. */
 static struct holder holder_find(const struct pin_policy *policy, const struct written_file *file,
                                  struct sql *q)
 {
@@ -238,10 +292,15 @@ static struct holder holder_find(const struct pin_policy *policy, const struct w
                 continue;
         }
         sql_digest(q, 3, sha256, sizeof sha256);
-        holder = (struct holder){ .path = sql_str(q, 0, a),
-                                  .version = sql_str(q, 1, a),
-                                  .package = sql_str(q, 2, a),
-                                  .has_same_bytes = memcmp(sha256, file->sha256, sizeof sha256) == 0 };
+        struct holder next = { .path = sql_str(q, 0, a),
+                               .version = sql_str(q, 1, a),
+                               .package = sql_str(q, 2, a),
+                               .has_same_bytes = memcmp(sha256, file->sha256, sizeof sha256) == 0,
+                               .is_promoted = sql_int(q, 4) != 0 };
+        next.binds = !next.has_same_bytes &&
+                     (policy->promises || next.is_promoted || was_downloaded(policy, file, &next));
+        if (next.has_same_bytes || !holder.binds)
+            holder = next;
     }
     sql_end(q);
     return holder;
@@ -252,7 +311,7 @@ static struct holder other_spelling_find(const struct pin_policy *policy, const 
                                          const char *pattern)
 {
     struct sql *q =
-        statement(policy, "SELECT a.path, a.version, a.name, b.sha256 FROM "
+        statement(policy, "SELECT a.path, a.version, a.name, b.sha256, false FROM "
                           "(SELECT path FROM artifact INDEXED BY artifact_by_folded_name "
                           "WHERE repo_id = ?1 AND name = ?2 COLLATE NOCASE AND doc IS NOT NULL "
                           "AND version GLOB ?3) found CROSS JOIN artifact a ON a.repo_id = ?1 "
@@ -266,31 +325,39 @@ static struct holder other_spelling_find(const struct pin_policy *policy, const 
 static struct holder pin_find(const struct pin_policy *policy, const struct written_file *file,
                               const char *pattern)
 {
-    struct sql *q =
-        statement(policy, "SELECT path, version, package, sha256 FROM pin "
-                          "WHERE repo_id = ?1 AND path = ?2 AND (is_promoted OR ?5) UNION ALL "
-                          "SELECT path, version, package, sha256 FROM pin INDEXED BY pin_by_version "
-                          "WHERE repo_id = ?1 AND package = ?3 AND version_pattern = ?4 "
-                          "AND (is_promoted OR ?5)");
+    struct sql *q = statement(policy, "SELECT path, version, package, sha256, is_promoted FROM pin "
+                                      "WHERE repo_id = ?1 AND path = ?2 UNION ALL "
+                                      "SELECT path, version, package, sha256, is_promoted FROM pin "
+                                      "INDEXED BY pin_by_version "
+                                      "WHERE repo_id = ?1 AND package = ?3 AND version_pattern = ?4");
 
-    sql_with(q, file->repo_id, file->path, package_key(policy->arena, policy->type, file->name), pattern,
-             policy->promises);
+    sql_with(q, file->repo_id, file->path, package_key(policy->arena, policy->type, file->name), pattern);
     return holder_find(policy, file, q);
 }
 
 static enum err pin_refusal(struct arena *a, const struct pin_policy *policy, const struct holder *pin,
                             struct why *why)
 {
+    const char *who = pin->is_promoted ? "ask an administrator to run" : "run";
+
     if (!*pin->version || !file_identify(a, policy->type, pin->path).package)
         return fail_because(why, ERR_CONFLICT, CAUSE_PINNED,
-                            "this path previously had different content. Use a new path, or ask an "
-                            "administrator to run: pantera file free %s %s",
-                            policy->repo, shell_quote(a, pin->path));
+                            "this path previously had different content. Use a new path, or %s: "
+                            "pantera file free %s %s",
+                            who, policy->repo, shell_quote(a, pin->path));
     const char *package = package_title(a, policy->type, pin->package, pin->path);
     return fail_because(why, ERR_CONFLICT, CAUSE_PINNED,
-                        "this version previously had different content. Use a new version, or ask an "
-                        "administrator to run: pantera package free %s %s %s",
-                        policy->repo, shell_quote(a, package), shell_quote(a, pin->version));
+                        "this version previously had different content. Use a new version, or %s: "
+                        "pantera package free %s %s %s",
+                        who, policy->repo, shell_quote(a, package), shell_quote(a, pin->version));
+}
+
+/* The version starts anew. Otherwise a download of its first new file would make the pins of the others
+ * bind. */
+static void loose_pins_drop(const struct pin_policy *policy, int64_t repo_id, const struct holder *pin)
+{
+    check(sql_run(policy->txn, "DELETE FROM " PINS_OF_VERSION " AND NOT is_promoted", repo_id, pin->package,
+                  version_pattern(policy->arena, policy->rules, pin->version), pin->version) == OK);
 }
 
 static enum err holders_check(const struct pin_policy *policy, const struct written_file *file,
@@ -312,7 +379,11 @@ static enum err holders_check(const struct pin_policy *policy, const struct writ
     if (policy->allows_reuse)
         return OK;
     holder = pin_find(policy, file, pattern);
-    return holder.path && !holder.has_same_bytes ? pin_refusal(a, policy, &holder, why) : OK;
+    if (holder.binds)
+        return pin_refusal(a, policy, &holder, why);
+    if (holder.path && !holder.has_same_bytes && policy->txn)
+        loose_pins_drop(policy, file->repo_id, &holder);
+    return OK;
 }
 
 enum err pin_refuses(struct txn *t, const struct written_file *file, struct why *why)
@@ -348,9 +419,9 @@ static const char *build_of(const char *version)
 
 /* Freeing a version ends all pins that reserve it, so a repetition finds none. The pin of another build stays
  * until that build is named. `pin` is a row of named_pins. */
-static bool is_freed(struct txn *t, const struct pin_policy *policy, struct sql *pin, const char *version)
+static bool is_freed(const struct pin_policy *policy, struct sql *pin, const char *version)
 {
-    struct arena *a = txn_arena(t);
+    struct arena *a = policy->arena;
     const char *path = sql_str(pin, 0, a), *pinned = sql_str(pin, 1, a);
 
     if (!version || version_is_same(a, policy->type, pinned, version))
@@ -359,45 +430,63 @@ static bool is_freed(struct txn *t, const struct pin_policy *policy, struct sql 
            strcmp(build_of(pinned), build_of(version)) == 0;
 }
 
-static bool freed_pin_next(struct txn *t, const struct pin_policy *policy, struct sql *pins,
-                           const char *version)
+static bool freed_pin_next(const struct pin_policy *policy, struct sql *pins, const char *version)
 {
     while (sql_row(pins))
-        if (is_freed(t, policy, pins, version))
+        if (is_freed(policy, pins, version))
             return true;
     return false;
 }
 
+#define SELECT_PINS "SELECT path, version, package, is_promoted FROM pin "
+
 /* Selects the pins that pin.free may name. NULL: the arguments name neither version nor path. */
-static struct sql *named_pins(struct txn *t, const struct pin_policy *policy, const json_t *args)
+static struct sql *named_pins(const struct pin_policy *policy, const json_t *args)
 {
     const char *path = arg_text(args, "path");
     const char *package = arg_text(args, "package"), *version = arg_text(args, "version");
     int64_t repo_id = arg_int(args, "repo_id", 0);
-    struct arena *a = txn_arena(t);
+    struct arena *a = policy->arena;
     struct sql *q = NULL;
 
     if (path && !package && !version) {
         /* '0' is the byte after '/'. */
-        q = sql_query(t,
-                      "SELECT path, version FROM pin WHERE repo_id = ?1 AND path = ?2 UNION ALL "
-                      "SELECT path, version FROM pin WHERE repo_id = ?1 "
-                      "AND path > ?2 || '/' AND path < ?2 || '0'",
-                      repo_id, path);
+        q = statement(policy, SELECT_PINS "WHERE repo_id = ?1 AND path = ?2 UNION ALL " SELECT_PINS
+                                          "WHERE repo_id = ?1 AND path > ?2 || '/' AND path < ?2 || '0'");
+        sql_with(q, repo_id, path);
     } else if (!path && package && version && strchr(package, '*')) {
-        q = sql_txn(t, "SELECT path, version FROM pin INDEXED BY pin_by_version WHERE repo_id = ?1 "
-                       "AND package >= ?2 AND package < ?2 || char(1114111) "
-                       "AND package GLOB ?3 AND version = ?4");
+        q = statement(policy, SELECT_PINS "INDEXED BY pin_by_version WHERE repo_id = ?1 "
+                                          "AND package >= ?2 AND package < ?2 || char(1114111) "
+                                          "AND package GLOB ?3 AND version = ?4");
         package = package_key(a, policy->type, package);
         sql_with(q, repo_id, arena_strndup(a, package, strcspn(package, "*?[")), package, version);
     } else if (!path && package && version) {
-        package = package_key(a, policy->type, package);
-        q = sql_query(t,
-                      "SELECT path, version FROM pin INDEXED BY pin_by_version "
-                      "WHERE repo_id = ? AND package = ? AND version_pattern = ?",
-                      repo_id, package, version_pattern(a, policy->rules, version));
+        q = statement(policy, SELECT_PINS "INDEXED BY pin_by_version "
+                                          "WHERE repo_id = ? AND package = ? AND version_pattern = ?");
+        sql_with(q, repo_id, package_key(a, policy->type, package),
+                 version_pattern(a, policy->rules, version));
     }
     return q;
+}
+
+unsigned pin_free_preview(struct meta_reader *r, struct arena *a, const json_t *args, unsigned limit,
+                          struct pinned_file **ret)
+{
+    struct pin_policy policy = { .arena = a, .reader = r };
+    struct sql *q = policy_load(arg_int(args, "repo_id", 0), &policy) ? named_pins(&policy, args) : NULL;
+    unsigned count = 0;
+
+    *ret = NULL;
+    if (!q)
+        return 0;
+    while (count < limit && freed_pin_next(&policy, q, arg_text(args, "version"))) {
+        *ret = arena_grow(a, *ret, count, sizeof **ret);
+        (*ret)[count++] = (struct pinned_file){ .path = sql_str(q, 0, a),
+                                                .package = sql_str(q, 2, a),
+                                                .is_promoted = sql_int(q, 3) != 0 };
+    }
+    sql_end(q);
+    return count;
 }
 
 enum err op_pin_free(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -407,16 +496,16 @@ enum err op_pin_free(struct txn *t, const json_t *args, json_t **ret_result, str
 
     if (!policy_read(t, repo_id, &policy))
         return fail(why, ERR_NOT_FOUND, "hosted repository not found");
-    struct sql *q = named_pins(t, &policy, args);
+    struct sql *q = named_pins(&policy, args);
     if (!q)
         return fail(why, ERR_BAD_REQUEST, "send either 'package' and 'version', or 'path'");
     const char *version = arg_text(args, "version");
-    bool more = freed_pin_next(t, &policy, q, version);
+    bool more = freed_pin_next(&policy, q, version);
     while (more && (files == 0 || !txn_spent(t))) {
         const char *path = sql_str(q, 0, txn_arena(t));
         check(sql_run(t, "DELETE FROM pin WHERE repo_id = ? AND path = ?", repo_id, path) == OK);
         files++;
-        more = freed_pin_next(t, &policy, q, version);
+        more = freed_pin_next(&policy, q, version);
     }
     sql_end(q);
     if (files == 0)
