@@ -105,8 +105,14 @@ static enum err copy_choose(struct http_request *req, const struct repo *repo, c
         (strcmp(copy.path, path) != 0 && strncmp(copy.path, folder, strlen(folder)) != 0))
         return fail(why, ERR_NOT_FOUND, "no deleted file with id %lld found at '%.150s'", (long long)id,
                     path);
-    if (artifact_get(reader, a, repo->id, copy.path, &present) == OK &&
-        memcmp(present.digests.sha256, copy.digests.sha256, sizeof copy.digests.sha256) != 0)
+    bool is_in_the_way = artifact_get(reader, a, repo->id, copy.path, &present) == OK &&
+                         memcmp(present.digests.sha256, copy.digests.sha256, sizeof copy.digests.sha256) != 0;
+    int64_t deletion_id = deleted_deletion_id(reader, id);
+    if (is_in_the_way && deletion_is_overwrite(reader, deletion_id))
+        return fail(why, ERR_CONFLICT,
+                    "'%.150s' was overwritten. To get this content back, run: pantera deletion undo %lld",
+                    copy.path, (long long)deletion_id);
+    if (is_in_the_way)
         return fail(why, ERR_CONFLICT,
                     "'%.150s' already exists with different content. Delete the existing file, then retry "
                     "the restore",

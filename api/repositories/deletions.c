@@ -323,7 +323,8 @@ static void obstacles_warn(struct http_request *req, const struct repo *repo, co
     const struct repo_settings *settings = repo_settings_of(&req->arena, repo->config);
     int64_t used = repository_usage_get(worker_of(req)->reader, repo->id).bytes;
 
-    if (is_dry_run(req) && settings->quota > 0 && used + d->bytes > settings->quota)
+    bool adds_files = strcmp(d->reason, DELETION_OVERWRITE) != 0;
+    if (is_dry_run(req) && adds_files && settings->quota > 0 && used + d->bytes > settings->quota)
         reply_warn(req, "these files may exceed the quota of '%s' (%lld of %lld bytes are in use)",
                    repo->name, (long long)used, (long long)settings->quota);
     if (strcmp(d->reason, "retention") == 0 && json_array_size(settings->retention) > 0)

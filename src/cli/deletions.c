@@ -59,18 +59,29 @@ static json_t *step_send(struct cli *cli, const char *path, const json_t *body, 
     }
 }
 
-/* --- after a command that deletes --- */
+/* --- after a command that deletes or overwrites --- */
+
+static bool is_overwrite(const json_t *deletion)
+{
+    return strcmp(json_get_text(deletion, "reason"), "overwrite") == 0;
+}
 
 static bool can_delete(const struct cli_command *c)
 {
     return c->run == cli_package_delete || c->run == cli_file_delete || c->run == cli_repo_delete;
 }
 
+static bool can_overwrite(const struct cli_command *c)
+{
+    return c->run == cli_file_upload || c->run == cli_file_copy || c->run == cli_file_move ||
+           c->run == cli_deletion_undo;
+}
+
 void deletions_begin(struct cli *cli, const struct cli_command *command)
 {
     enum { ID_BYTES = 16 };
 
-    if (!can_delete(command) || cli_option(cli, "dry-run"))
+    if ((!can_delete(command) && !can_overwrite(command)) || cli_option(cli, "dry-run"))
         return;
     char *id = arena_alloc(&cli->arena, 2 * ID_BYTES + 1);
     random_hex(id, ID_BYTES);
@@ -89,9 +100,9 @@ void deletions_tell(struct cli *cli)
 
     json_array_foreach (json_object_get(page, "items"), i, deletion)
         if (json_string_at(deletion, "until"))
-            cli_say("to undo the deletion in '%s', run `pantera deletion undo %lld` before %s",
-                    json_get_text(deletion, "repository"), number_at(deletion, "id"),
-                    json_get_text(deletion, "until"));
+            cli_say("to undo the %s in '%s', run `pantera deletion undo %lld` before %s",
+                    is_overwrite(deletion) ? "overwrite" : "deletion", json_get_text(deletion, "repository"),
+                    number_at(deletion, "id"), json_get_text(deletion, "until"));
 }
 
 /* --- reading --- */
@@ -104,7 +115,8 @@ static const char *what_text(struct cli *cli, const json_t *deletion)
         return "the repository";
     if (!first)
         return "layers";
-    return number_at(deletion, "files") > 1 ? arena_printf(&cli->arena, "%s, ...", first) : first;
+    return arena_printf(&cli->arena, "%s%s%s", first, number_at(deletion, "files") > 1 ? ", ..." : "",
+                        is_overwrite(deletion) ? " (overwritten)" : "");
 }
 
 int cli_deletion_list(struct cli *cli, int argc, char **argv)

@@ -66,12 +66,19 @@ static void on_committed(struct http_request *req, enum err e, const struct why 
     a->done(req, e, why, &a->result);
 }
 
+static bool comes_back(const struct release_file *file, const struct package_restoring *r)
+{
+    for (unsigned i = 0; i < r->file_count; i++)
+        if (strcmp(file->path, r->files[i]) == 0)
+            return true;
+    return false;
+}
+
 static bool is_among(const struct release *release, const struct package_restoring *r)
 {
     for (unsigned f = 0; f < release->file_count; f++)
-        for (unsigned i = 0; i < r->file_count; i++)
-            if (strcmp(release->files[f].path, r->files[i]) == 0)
-                return true;
+        if (comes_back(&release->files[f], r))
+            return true;
     return false;
 }
 
@@ -100,6 +107,20 @@ static void additions_restore(const struct package_restoring *r, const struct re
         release_add_file(known, a, &missing.files[f]);
         upload_restore(u, arena_strdup(&u->arena, missing.files[f].path));
     }
+}
+
+/* Makes a release describe the content that its files get back. Its entry is made from its first file. */
+static void release_swap(const struct package_restoring *r, const struct release *before,
+                         struct release *known)
+{
+    if (comes_back(&before->files[0], r)) {
+        *known = *before;
+        return;
+    }
+    for (const struct release_file *old = before->files; old < before->files + before->file_count; old++)
+        for (unsigned f = 0; f < known->file_count; f++)
+            if (comes_back(old, r) && strcmp(known->files[f].path, old->path) == 0)
+                known->files[f] = *old;
 }
 
 /* False if somebody has moved `latest` further back than the deletion of `restored` did. */
@@ -218,6 +239,8 @@ enum err releases_restore(const struct releases_edit *edit, struct releases *all
         struct release *known = releases_find(all, release_key(release), release->variant);
         if (known && r->is_undo && is_superseded(release, known))
             return fail(why, ERR_CONFLICT, "version %.100s has been published again", release->version);
+        if (known && r->swaps)
+            release_swap(r, release, known);
         /* A copy can replace its files, with their digests. */
         if (known && edit->model->kind == MODEL_CATALOG && r->copied_version)
             *known = *release;
@@ -282,6 +305,7 @@ static void restore_commit(struct restore *r)
                                                .file_count = r->file_count,
                                                .deleted_ms = r->document.deleted_ms,
                                                .is_undo = r->way->choice.deletion_id != 0,
+                                               .swaps = r->way->swaps,
                                                .is_dry_run = r->way->is_dry_run };
     arena_on_release(&u->arena, release_restore, r); /* the change may outlive the request */
     for (unsigned i = 0; i < r->file_count; i++) {

@@ -87,7 +87,7 @@ static const char *file_take(struct undo *u, const struct deletion_file *file, s
     if (deleted_get_row(u->reader, a, file->id, row) != OK || file->state == DELETION_FILE_PURGED)
         return arena_printf(a, "'%s' has been purged", file->path);
     unit->count++;
-    if (!row->hidden && artifact_get(u->reader, a, u->repo.id, file->path, &present) == OK &&
+    if (!row->hidden && !u->way.swaps && artifact_get(u->reader, a, u->repo.id, file->path, &present) == OK &&
         memcmp(present.digests.sha256, row->digests.sha256, sizeof row->digests.sha256) != 0)
         return "it has been published again with different content";
     return NULL;
@@ -289,6 +289,7 @@ void deletion_undo(struct http_request *req, const struct repo *repo, const stru
     *u = (struct undo){
         .way = { .restore = order->restore,
                  .choice.deletion_id = order->deletion_id,
+                 .swaps = deletion_is_overwrite(worker_of(req)->reader, order->deletion_id),
                  .is_dry_run = order->is_dry_run },
         .req = req,
         .reader = worker_of(req)->reader,

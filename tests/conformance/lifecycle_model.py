@@ -29,6 +29,11 @@ class Version:
     pulled_day: int | None = None
 
 
+class Overwrite(NamedTuple):
+    name: Name
+    earlier: Version
+
+
 def matches_name(pattern, name):
     package, version = name
     return any(fnmatchcase(text, pattern)
@@ -60,6 +65,7 @@ class Repository:
         self.images = {}  # by Name, with the digest as its version
         self.builds = collections.defaultdict(list)  # the digests that each tag has had, oldest first
         self.deletions = {}  # by ID: {Name: Version} for what can still be undone
+        self.overwrites = {}  # by ID, oldest first
         self.purged = set()  # IDs
 
     def names(self):
@@ -92,6 +98,16 @@ class Repository:
         """A restore by path takes the newest copy of each."""
         for name in names:
             del self.deletions[max(each for each, kept in self.deletions.items() if name in kept)][name]
+
+    def replace(self, name, version, now):
+        """The version can keep its earlier date, or get a new one."""
+        published = min(version.published, self.versions.get(name, version).published)
+        self.versions[name] = Version(version.content, published, now)
+
+    def lasting_overwrites(self, name):
+        """The others can be thinned out by the next overwrite of this name."""
+        ids = [each for each, overwrite in self.overwrites.items() if overwrite.name == name]
+        return set(self.overwrites) - set(ids[1:][-1:])
 
     def may_stay_deleted(self, deletion, name, is_image):
         """Images share layers, so any purge can have taken one. A tag does not revive its image."""

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """How test_lifecycle.py publishes, lists, downloads and names packages, plain files and images."""
 import itertools
+import uuid
 from urllib.parse import quote
 
 from image_site import ImageSite, image_of, index_of
@@ -10,6 +11,7 @@ from retention_site import import_headers
 
 LOOKALIKES = ("1.4.0", "1.4", "1.04.0", "v1.4.0", "1.4.0+41", "1.4.0+42", "1.4.0-rc.1", "1.4.0-RC.1",
               "1.4.1", "1.4.10", "1.5.0")
+OVERWRITABLE = ("file", "maven", "gradle", "helm")  # if the repository allows it
 FILE_SETS = ("conan", "huggingface")  # A version has several files, in its own folder.
 
 
@@ -53,6 +55,15 @@ class Packages:
         upload = self.uploads[name]
         if self.kind.publish(self.client, repo, *upload, " ".join(upload)).status >= 300:
             return None
+        return self.download(repo, name)
+
+    def overwrite(self, repo, name, content):
+        """Like `publish`, with other content. One request ID makes its uploads one record."""
+        request_id = {"X-Request-Id": uuid.uuid4().hex}
+        requests = self.kind.requests(self.client, repo, *self.uploads[name], content)
+        for method, path, body, headers in requests:
+            if self.client.repo(method, path, body, headers | request_id).status >= 300:
+                return None
         return self.download(repo, name)
 
     def migrate(self, repo, name, created_ms):

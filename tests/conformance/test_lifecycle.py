@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Whatever no command named and no current rule selects stays downloadable, and each preview equals its run.
-Each step that deletes is one deletion, which can be undone until it is purged. Whatever rejects the newest
+Each step that deletes or overwrites is one deletion, which can be undone. Whatever rejects the newest
 version, `keep_versions` leaves one that can be downloaded.
 
 Seeded histories in a staging and a release repository are compared with lifecycle_model.py after each step.
@@ -19,9 +19,9 @@ from command_line import Cli
 from deletions import Deletions
 from drivers import FORMATS
 from fake_clock import Clock, skip_days
-from lifecycle_model import Moment, Name, Repository, Version
+from lifecycle_model import Moment, Name, Overwrite, Repository, Version
 from lifecycle_rejections import rejections_for
-from lifecycle_site import site_for
+from lifecycle_site import OVERWRITABLE, site_for
 from retention_site import KINDS, STARTED_MS
 from upgrades import run_release
 
@@ -31,6 +31,8 @@ LIMITS = ({"older_than": "7d"}, {"unused_for": "7d"}, {"keep_versions": 2}, {"ke
 
 
 class History:
+    overwritable = OVERWRITABLE
+
     def __init__(self, site, clock, seed):
         self.site, self.clock, self.random = site, clock, random.Random(f"{site.kind} {seed}")
         self.now = Moment(0, 0)
@@ -49,6 +51,8 @@ class History:
         weights = {self.publish: 12, self.pull: 1, self.promote: 3, self.delete: 3, self.restore: 2,
                    self.repeat: 3, self.edit_rules: 5, self.retain: 2, self.wait: 2, self.restart: 0.3,
                    self.undo: 3, self.purge: 0.7, self.migrate: 1.5, self.attach: 1, self.reject: 1.5}
+        if self.site.kind.name in self.overwritable:
+            weights |= {self.overwrite: 6, self.undo_overwrite: 3}
         for step in self.random.choices(list(weights), list(weights.values()), k=STEPS):
             self.now = self.now._replace(step=self.now.step + 1)
             earlier = [repo.contents() for repo in self.repos]
@@ -56,6 +60,7 @@ class History:
             for repo, contents in zip(self.repos, earlier, strict=True):
                 assert self.site.listed(repo.name) == repo.names(), f"{repo.name} after {step.__name__}"
                 self.note_deletion(repo, {name: contents[name] for name in contents.keys() - repo.names()})
+                self.note_overwrites(repo, contents)
         for repo in self.repos:
             for name in sorted(repo.names()):
                 self.download(repo, name)
@@ -84,6 +89,16 @@ class History:
         elif name not in repo.versions and (digest := self.site.publish(repo.name, name)):
             print("publish", repo.name, *name)
             repo.put(name, Version(digest, self.now, self.now), is_image=False)
+            self.last_deletion = None
+
+    def overwrite(self, repo):
+        """Prefers a few names, so that each is overwritten often."""
+        if not repo.versions:
+            return
+        name = self.random.choice(sorted(repo.versions)[:3])
+        if digest := self.site.overwrite(repo.name, name, f"step {self.now.step}"):
+            print("overwrite", repo.name, *name)
+            repo.replace(name, Version(digest, self.now, self.now), self.now)
             self.last_deletion = None
 
     def push(self, repo, tag):
@@ -218,6 +233,30 @@ class History:
         assert newest not in repo.deletions and newest not in repo.purged
         repo.deletions[newest] = removed
 
+    def note_overwrites(self, repo, earlier):
+        """Whichever step has changed a version's content, the earlier content must be kept."""
+        if self.site.kind.name not in self.overwritable:
+            return
+        kept = {item["id"] for item in Deletions(self.site.client, repo.name).all()
+                if (item["reason"], item["state"]) == ("overwrite", "kept")}
+        for name in earlier.keys() & repo.names():
+            if earlier[name].content != repo.get(name).content:
+                assert kept >= repo.lasting_overwrites(name)
+                (new,) = kept - repo.overwrites.keys()
+                repo.overwrites = {each: its for each, its in repo.overwrites.items() if each in kept}
+                repo.overwrites[new] = Overwrite(name, earlier[name])
+        assert kept == repo.overwrites.keys()
+
+    def undo_overwrite(self, repo):
+        if not repo.overwrites:
+            return
+        deletion = self.random.choice(sorted(repo.overwrites))
+        name, earlier = repo.overwrites.pop(deletion)
+        assert self.run("deletion", "undo", str(deletion)) is None
+        repo.replace(name, earlier, self.now)
+        self.download(repo, name)
+        self.last_deletion = None
+
     def undo(self, repo):
         if not (undoable := sorted(each for each, kept in repo.deletions.items() if kept)):
             return
@@ -334,6 +373,7 @@ def test_only_what_was_named_or_selected_is_deleted(make_node, tmp_path, kind, s
 
 class HistoryWithoutUndo(History):
     """For 0.7.0, which has no records of deletions."""
+    overwritable = ()
 
     def note_deletion(self, repo, removed):
         self.last_deletion = None

@@ -33,7 +33,7 @@ async function purge({id, kind, repository, kept_files: count}, reader) {
 /** @param {Json} deletion */
 function summary(deletion) {
   const {kind, repository, reason, until} = deletion;
-  const isOwnWork = ['retention', 'cleanup'].includes(reason);
+  const hasLabel = ['retention', 'cleanup', 'overwrite'].includes(reason);
   return facts(
       [
         t('deletion.repository'),
@@ -41,7 +41,7 @@ function summary(deletion) {
       ],
       [t('deletion.deleted'), dateTime(deletion.deleted)], [t('deletion.user'), deletion.by],
       [t('size'), amountText(deletion)], [t('deletion.until'), until && dateTime(until)],
-      [t('field.reason'), isOwnWork ? t(`deletion.reason.${reason}`) : h('code', null, reason)],
+      [t('field.reason'), hasLabel ? t(`deletion.reason.${reason}`) : h('code', null, reason)],
       [t('request'), deletion.request_id && h('code', null, deletion.request_id)]);
 }
 

@@ -20,6 +20,12 @@ const STATE_TONES = {
 export const stateTag = ({state}) => tag(t(`deletion.state.${state}`), STATE_TONES[state]);
 
 /** @param {Json} deletion */
+function authorText({reason, by}) {
+  if (reason === 'retention') return t('deletion.by retention');
+  return t(reason === 'overwrite' ? 'deletion.overwritten by' : 'deletion.by', {name: by});
+}
+
+/** @param {Json} deletion */
 export const amountText = ({files, bytes}) =>
     `${t(files === 1 ? 'one file' : 'n files', {n: number(files)})} (${size(bytes)})`;
 
@@ -58,7 +64,7 @@ function deletionList(filters, reader) {
     const notes = [
       !filters.repository && deletion.kind === 'files' && deletion.repository,
       amountText(deletion),
-      deletion.reason === 'retention' ? t('deletion.by retention') : t('deletion.by', {name: deletion.by}),
+      authorText(deletion),
     ];
     return row(
         !filters.repository && formatBadge(deletion.type),

@@ -121,6 +121,7 @@ export async function previewUndo(deletion, reader) {
   const isFutile = outcomes.length > 0 && outcomes.every((outcome) => outcome.skipped);
   const box = dialog(
       t('undo.ask'), warnings.map((text) => notice('warn', text)),
+      deletion.reason === 'overwrite' && h('p', null, t('undo.swaps')),
       outcomes.length > 0 && h('p', null, t('undo.preview', counts(outcomes))), outcomeList(outcomes),
       buttons(
           action(t('cancel'), () => box.close()),

@@ -17,6 +17,7 @@ struct package_restoring {
     unsigned file_count;
     int64_t deleted_ms; /* What was published after this time is newer than the deletion. */
     bool is_undo;       /* CONFLICT if one of the releases has been published again */
+    bool swaps;         /* as in restore_way */
     bool is_dry_run;
     const char *copied_version; /* if `before` is of another repository (copy.h); else NULL */
 };

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Undoes a deletion of files (pantera/meta/artifacts/deletion.h), some versions at a time.
- * What:    each version or image comes back whole or not at all, and replaces nothing. One that cannot come
- *          back is skipped, and stays in the deletion. A step can be repeated, on any node.
+ * What:    each version or image comes back whole or not at all. One that cannot come back is skipped, and
+ *          stays in the deletion. Only the undo of an overwrite replaces files, which makes another
+ *          overwrite. A step can be repeated, on any node.
  * Not:     the deletion of a repository, which the operation repo.restore undoes.
  * Threads: the worker's loop. */
 #ifndef PANTERA_PACKAGES_UNDO_H

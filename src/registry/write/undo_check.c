@@ -7,6 +7,7 @@
 #include "pantera/base/json.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/deleted.h"
+#include "pantera/meta/artifacts/deletion.h"
 #include "pantera/meta/artifacts/parked.h"
 #include "src/registry/write/staging.h"
 
@@ -57,8 +58,10 @@ static bool copy_find(struct undo_check *u, const json_t *item, struct deleted_r
     const char *path = json_get_text(item, "path");
     struct artifact_row present;
 
-    if (strcmp(json_get_text(item, "do"), "restore") != 0 ||
-        artifact_get(reader, &u->arena, u->repo_id, path, &present) == OK)
+    if (strcmp(json_get_text(item, "do"), "restore") != 0)
+        return false;
+    if (artifact_get(reader, &u->arena, u->repo_id, path, &present) == OK &&
+        !deletion_is_overwrite(reader, u->choice.deletion_id))
         return false;
     return deleted_chosen(reader, &u->arena, u->repo_id, path, u->choice, ret) == OK &&
            !object_is_parked(reader, ret->key);

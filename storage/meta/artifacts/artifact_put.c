@@ -288,6 +288,7 @@ static enum err path_set(struct txn *t, struct put *p, const struct current *c, 
         return fail(why, ERR_CONFLICT,
                     "this file was already published to this repository with different content; use "
                     "--overwrite to replace it");
+    bool keeps_old_blob = file.replaces && !c->hidden && overwrite_keep(t, p->repo_id, p->path, p->restored);
     bool has_its_properties = p->restored && deleted_last_is(t, p->repo_id, p->path, blob);
     if (file.replaces || (!c->exists && !has_its_properties))
         properties_drop(t, p->repo_id, p->path);
@@ -308,7 +309,7 @@ static enum err path_set(struct txn *t, struct put *p, const struct current *c, 
         if (!p->hidden && !p->restored)
             arrival_note(t, p->path, !c->exists);
     }
-    if (c->exists)
+    if (c->exists && !keeps_old_blob)
         blob_unref(t, c->blob_id);
     stats_add(t, p->repo_id, !c->exists, p->size - c->size);
     return OK;
@@ -501,7 +502,8 @@ static enum err restore_present(struct txn *t, const struct put *p, const struct
     return OK;
 }
 
-/* Gives a deleted file its row back, from the copy that the commit chooses. */
+/* Gives a deleted file its row back, from the copy that the commit chooses. Only the undo of an overwrite
+ * replaces a present file. */
 static enum err item_restore(struct txn *t, const json_t *args, struct put *p, struct why *why)
 {
     const struct deleted_choice choice = { arg_int(args, "deleted_id", 0), arg_int(args, "deletion_id", 0) };
@@ -513,7 +515,9 @@ static enum err item_restore(struct txn *t, const json_t *args, struct put *p, s
     bool is_own =
         found && choice.deletion_id && deleted_deletion_id(txn_reader(t), copy.id) == choice.deletion_id;
     current_get(t, p, &c);
-    if (c.exists)
+    bool swaps = c.exists && is_own && memcmp(c.sha256, copy.digests.sha256, sizeof c.sha256) != 0 &&
+                 deletion_is_overwrite(txn_reader(t), choice.deletion_id);
+    if (c.exists && !swaps)
         return restore_present(t, p, &c, is_own ? &copy : NULL, why);
     if (!found || (choice.deletion_id && !is_own && !repository_hosts_images(t, p->repo_id)))
         return fail(why, ERR_NOT_FOUND, "the content of '%.200s' is no longer in storage", p->path);
@@ -525,7 +529,7 @@ static enum err item_restore(struct txn *t, const json_t *args, struct put *p, s
     p->hidden = copy.hidden;
     p->digests = copy.digests;
     p->restored = true;
-    if ((e = place_check(t, p, why)))
+    if (!swaps && (e = place_check(t, p, why)))
         return e;
     check(!sql_do(t, "UPDATE blob SET refs = refs + 1 WHERE id = ?", "i", copy.blob_id));
     if ((e = path_set(t, p, &c, copy.blob_id, why)))
@@ -778,7 +782,7 @@ enum err op_artifact_commit(struct txn *t, const json_t *args, json_t **ret_resu
     if (!e && session)
         e = session_begin_end(t, session, why);
     if (!e)
-        deleted_documents(t, arg_int(args, "repo_id", 0), items);
+        deleted_documents(t, args);
     if (!e)
         e = items_run(t, args, ret_result, why);
     if (!e)

@@ -96,25 +96,25 @@ static bool is_spent_mark(struct txn *t, const char *path)
     return strncmp(path, RETENTION_MARKS, strlen(RETENTION_MARKS)) == 0;
 }
 
-bool deleted_keep(struct txn *t, const struct file_removal *removal)
+int64_t deleted_keep(struct txn *t, const struct file_removal *removal)
 {
     struct keeping *keeping = keeping_of(t, removal->repo_id);
     struct deletion_file file;
 
     if (!keeping->type || (type_has_parts(keeping->type) && is_spent_mark(t, removal->path)))
-        return false;
+        return 0;
     bool is_claimed = removal->is_collected && type_has_parts(keeping->type) &&
                       part_is_claimed(t, removal->repo_id, removal->path);
     if ((!keeping->period_ms && !is_claimed) || !file_read(t, keeping, removal->path, &file))
-        return false;
+        return 0;
     if (file.role == DELETION_INDEX && !removal->keeps_hidden)
-        return false;
+        return 0;
     file.id = counter_next(t, "deleted");
     copy_insert(t, keeping, removal, &file, is_claimed);
     if (file.role == DELETION_INDEX)
         document_tail_keep(t, removal->repo_id, removal->path, file.id);
     store_count_deleted(t, file.id, 1);
-    return true;
+    return file.id;
 }
 
 /* True if the item does this to an existing file with that role. */
@@ -146,20 +146,19 @@ static const json_t *deleting_item(struct txn *t, int64_t repo_id, const json_t 
     return NULL;
 }
 
-void deleted_documents(struct txn *t, int64_t repo_id, const json_t *items)
+/* The documents join the record that the file `path` is about to join. */
+static void documents_keep(struct txn *t, int64_t repo_id, const json_t *items, const char *path,
+                           const json_t *cause)
 {
-    const json_t *first = deleting_item(t, repo_id, items), *item;
+    struct file_removal removal = { .repo_id = repo_id, .keeps_hidden = true, .cause = cause };
+    struct keeping *keeping = keeping_of(t, repo_id);
+    const json_t *item;
     size_t i;
 
-    if (!first)
-        return;
-    struct keeping *keeping = keeping_of(t, repo_id);
-    struct file_removal removal = { .repo_id = repo_id,
-                                    .keeps_hidden = true,
-                                    .cause = json_object_get(first, "cause") };
-    deletion_for(t, keeping, arg_text(first, "path"), removal.cause);
+    deletion_for(t, keeping, path, cause);
     json_array_foreach ((json_t *)items, i, item) {
         if (!item_is(t, keeping, item, "put", DELETION_INDEX) &&
+            !item_is(t, keeping, item, "append", DELETION_INDEX) &&
             !item_is(t, keeping, item, "delete", DELETION_INDEX))
             continue;
         removal.path = arg_text(item, "path");
@@ -169,6 +168,18 @@ void deleted_documents(struct txn *t, int64_t repo_id, const json_t *items)
                           "WHERE repo_id = ? AND path = ?)",
                           repo_id, removal.path) == OK);
     }
+}
+
+void deleted_documents(struct txn *t, const json_t *commit)
+{
+    const json_t *items = json_object_get(commit, "items");
+    int64_t repo_id = arg_int(commit, "repo_id", 0);
+    const json_t *deleting = deleting_item(t, repo_id, items), *overwriting = overwriting_item(t, commit);
+
+    if (deleting)
+        documents_keep(t, repo_id, items, arg_text(deleting, "path"), json_object_get(deleting, "cause"));
+    if (overwriting)
+        documents_keep(t, repo_id, items, arg_text(overwriting, "path"), deletion_cause_of_overwrite(t));
 }
 
 /* --- out --- */
@@ -188,6 +199,7 @@ int64_t deleted_drop(struct txn *t, int64_t id, enum deletion_file_state state)
     record_settle(t, id, state);
     properties_forget(t, id);
     store_count_deleted(t, id, -1);
+    check(sql_run(t, "DELETE FROM overwritten_file WHERE file_id = ?", id) == OK);
     struct sql *q =
         sql_query(t, "DELETE FROM deleted_artifact WHERE id = ? RETURNING repo_id, path, blob_id", id);
     check(sql_row(q));
@@ -209,6 +221,7 @@ void deleted_restored(struct txn *t, const struct deleted_row *copy)
                 "is_attachment = d.is_attachment, yanked = d.yanked FROM deleted_artifact d "
                 "WHERE d.id = ? AND artifact.repo_id = d.repo_id AND artifact.path = d.path",
                 copy->id) == OK);
+    overwrite_properties_restore(t, copy->id);
     deleted_drop(t, copy->id, DELETION_FILE_RESTORED);
 }
 

@@ -58,6 +58,20 @@ static const char *reason_of(const json_t *cause)
     return is_retention(cause) ? "retention" : "cleanup";
 }
 
+static bool is_overwrite(const json_t *cause)
+{
+    return strcmp(reason_of(cause), DELETION_OVERWRITE) == 0;
+}
+
+json_t *deletion_cause_of_overwrite(struct txn *t)
+{
+    const json_t *envelope = request_envelope(t);
+
+    return json_in(txn_arena(t),
+                   json_pack("{s:s, s:s, s:s}", "request_id", json_get_text(envelope, "request_id"), "actor",
+                             actor_of(envelope), "reason", DELETION_OVERWRITE));
+}
+
 int64_t deletion_begin(struct txn *t, int64_t repo_id, const json_t *cause)
 {
     int64_t id = counter_next(t, "deletion");
@@ -80,19 +94,26 @@ static int64_t deletion_of_request(struct txn *t, int64_t repo_id, const json_t 
 
     return sql_number(t,
                       "SELECT id FROM (SELECT * FROM deletion WHERE request_id = ? AND repo_id = ? "
+                      "AND (reason = '" DELETION_OVERWRITE "') = ? "
                       "ORDER BY id DESC LIMIT 1) WHERE actor = ? AND state = '" DELETION_KEPT "' "
                       "AND NOT is_of_repository AND deleted_ms > ?",
-                      json_get_text(cause, "request_id"), repo_id, actor_of(cause), since_ms);
+                      json_get_text(cause, "request_id"), repo_id, is_overwrite(cause), actor_of(cause),
+                      since_ms);
 }
 
-/* The record that has the newest copy of a path, or 0. */
-static int64_t deletion_of_path(struct txn *t, int64_t repo_id, const char *path)
+int64_t deletion_of_path(struct txn *t, int64_t repo_id, const char *path)
 {
     return sql_number(t,
                       "SELECT id FROM deletion WHERE state = '" DELETION_KEPT "' AND id = "
                       "(SELECT deletion_id FROM deleted_artifact WHERE repo_id = ? AND path = ? "
                       "ORDER BY id DESC LIMIT 1)",
                       repo_id, path);
+}
+
+bool deletion_keeps_path(struct txn *t, int64_t id, int64_t repo_id, const char *path)
+{
+    return sql_exists(t, "SELECT 1 FROM deleted_artifact WHERE repo_id = ? AND path = ? AND deletion_id = ?",
+                      repo_id, path, id);
 }
 
 int64_t deletion_for(struct txn *t, struct keeping *keeping, const char *path, const json_t *cause)
@@ -104,13 +125,13 @@ int64_t deletion_for(struct txn *t, struct keeping *keeping, const char *path, c
         return id;
     if (!arg_text(cause, "request_id"))
         cause = request_envelope(t);
-    if (!keeping->deletion_id)
-        keeping->deletion_id = deletion_of_request(t, keeping->repo_id, cause);
+    int64_t *own_id = is_overwrite(cause) ? &keeping->overwrite_id : &keeping->deletion_id;
+    if (!*own_id)
+        *own_id = deletion_of_request(t, keeping->repo_id, cause);
     /* A record has each path once, or an undo could not tell which copy is meant. */
-    if (!keeping->deletion_id ||
-        (path && deletion_of_path(t, keeping->repo_id, path) == keeping->deletion_id))
-        keeping->deletion_id = deletion_begin(t, keeping->repo_id, cause);
-    return keeping->deletion_id;
+    if (!*own_id || (path && deletion_keeps_path(t, *own_id, keeping->repo_id, path)))
+        *own_id = deletion_begin(t, keeping->repo_id, cause);
+    return *own_id;
 }
 
 /* The files of a version come back together. Where no index lists the versions, two folders can have the same
@@ -163,5 +184,7 @@ void deletion_end(struct txn *t, int64_t id, const char *state)
     check(sql_run(t, "DELETE FROM deletion_store WHERE deletion_id = ?", id) == OK);
     if (t->keeping && t->keeping->deletion_id == id)
         t->keeping->deletion_id = 0;
+    if (t->keeping && t->keeping->overwrite_id == id)
+        t->keeping->overwrite_id = 0;
     deleted_repository_release(t, id);
 }

@@ -24,9 +24,10 @@ struct path_range paths_below(struct arena *a, const char *folder);
 /* What the running operation knows about the deletions in one repository. */
 struct keeping {
     int64_t repo_id;
-    const char *type;    /* NULL: it is not hosted, or a build cache, and keeps nothing */
-    int64_t period_ms;   /* 0: it keeps nothing */
-    int64_t deletion_id; /* the record of the operation's own request; 0: not looked up yet */
+    const char *type;  /* NULL: it is not hosted, or a build cache, and keeps nothing */
+    int64_t period_ms; /* 0: it keeps nothing */
+    /* The records of the operation's own request; 0: not looked up yet. */
+    int64_t deletion_id, overwrite_id;
 };
 
 /* --- deleted_keep.c: the kept files --- */
@@ -40,10 +41,12 @@ struct file_removal {
     bool is_collected;   /* nobody has named this very file, so an unfinished push may get it back */
     const json_t *cause; /* as for deletion_for; or NULL */
 };
-/* Call it before the row of a deleted file goes. True: the file is kept, with the reference to the blob. */
-bool deleted_keep(struct txn *t, const struct file_removal *removal);
-/* Before a commit that deletes files: also keeps the documents that it changes, as they list the files. */
-void deleted_documents(struct txn *t, int64_t repo_id, const json_t *items);
+/* Call it before the row of a deleted file goes. Returns the id of the kept copy, which takes over the
+ * reference to the blob; or 0. */
+int64_t deleted_keep(struct txn *t, const struct file_removal *removal);
+/* Before a commit that deletes or overwrites files: also keeps the documents that it changes, as they list
+ * the files. */
+void deleted_documents(struct txn *t, const json_t *commit);
 
 /* Gives a file that has its row again what it had besides its bytes: its rank and its marks. Then
  * removes the kept copy. */
@@ -53,12 +56,24 @@ int64_t deleted_drop(struct txn *t, int64_t id, enum deletion_file_state state);
 /* Takes a file out of its record, and keeps it only for the push that has claimed it. */
 void deleted_leave_to_push(struct txn *t, int64_t id);
 
+/* --- overwrite.c: replaced content --- */
+
+/* Call it before a visible file gets other bytes. True: the old ones are kept, with the blob's reference. */
+bool overwrite_keep(struct txn *t, int64_t repo_id, const char *path, bool is_by_undo);
+/* The first item of a commit that will overwrite a file of a format with documents; or NULL. */
+const json_t *overwriting_item(struct txn *t, const json_t *commit);
+void overwrite_properties_restore(struct txn *t, int64_t id); /* of a kept copy, to the file at its path */
+
 /* --- deletion.c: the records --- */
 
 /* Finds or begins the record for a file that is about to be deleted. By default that is the record of the
  * running request. `cause` can name another: by the `request_id` of a retention run, or by `with`, the path
  * of a deleted file that this one was a part of. */
 int64_t deletion_for(struct txn *t, struct keeping *keeping, const char *path, const json_t *cause);
+json_t *deletion_cause_of_overwrite(struct txn *t); /* by the running request; in the operation's arena */
+/* The kept record that has the newest copy of a path, or 0. */
+int64_t deletion_of_path(struct txn *t, int64_t repo_id, const char *path);
+bool deletion_keeps_path(struct txn *t, int64_t id, int64_t repo_id, const char *path);
 int64_t deletion_begin(struct txn *t, int64_t repo_id, const json_t *cause);
 /* `file` needs no `unit`. */
 void deletion_file_add(struct txn *t, int64_t id, const char *type, const struct deletion_file *file);

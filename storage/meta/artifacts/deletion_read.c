@@ -53,6 +53,11 @@ enum err deletion_get(struct meta_reader *r, struct arena *a, int64_t id, struct
     return found ? OK : ERR_NOT_FOUND;
 }
 
+bool deletion_is_overwrite(struct meta_reader *r, int64_t id)
+{
+    return sql_exists(r, "SELECT 1 FROM deletion WHERE id = ? AND reason = '" DELETION_OVERWRITE "'", id);
+}
+
 static const char *list_statement(const struct deletion_query *query)
 {
     if (query->request_id)

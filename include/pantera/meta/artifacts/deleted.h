@@ -28,8 +28,8 @@ struct deleted_row {
 /* Which copy of a path a restore takes. By default, the newest. */
 struct deleted_choice {
     int64_t deleted_id; /* Copies with a higher id are ignored. 0: none is. */
-    /* The copy of this deletion; a present file with other bytes is then a CONFLICT. Images share their
-     * parts, so a part that the deletion lacks can come from another one. */
+    /* The copy of this deletion. A present file with other bytes is then a CONFLICT, unless the deletion is
+     * an overwrite. Images share their parts, so a part that the deletion lacks can come from another one. */
     int64_t deletion_id;
 };
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The record of a deletion: what one request or one retention run has deleted in one hosted repository.
  * What:  who deleted what, when and why, and what has become of each file. Requests of one user that have the
- *        same request ID share a record. The deletion of a repository is a record without files.
+ *        same request ID share a record. The deletion of a repository is a record without files. Content that
+ *        was replaced has a record of its own, an *overwrite*.
  * Not:   the kept files themselves (deleted.h), and how they are put back (pantera/packages/undo.h).
  *
  *                ┌─ its last file is restored ──────────────────────▶ undone  ─┐  the sweep removes what is
@@ -66,6 +67,7 @@ struct deletion_query {
 
 /* NOT_FOUND. */
 enum err deletion_get(struct meta_reader *r, struct arena *a, int64_t id, struct deletion *ret);
+bool deletion_is_overwrite(struct meta_reader *r, int64_t id);
 /* Newest first. `ret` has room for the limit. */
 unsigned deletion_list(struct meta_reader *r, struct arena *a, const struct deletion_query *query,
                        struct deletion *ret);
