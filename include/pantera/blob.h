@@ -19,6 +19,7 @@
 #include <stdint.h>
 
 #include "pantera/base/arena.h"
+#include "pantera/base/checksums.h"
 #include "pantera/base/digest.h"
 #include "pantera/base/err.h"
 #include "pantera/base/loop.h"
@@ -31,6 +32,16 @@ struct scrape;
 
 /* Opens the object as a file, which the caller closes. NOT_FOUND: it is not parked. */
 typedef enum err blob_parked_fn(const char *name, const char *key, int *ret_fd, struct why *why, void *arg);
+
+enum blob_condition { BLOB_INTACT, BLOB_MISSING, BLOB_DAMAGED };
+
+/* Where the store's user keeps what is known about objects (docs/adr/0040). */
+struct blob_ledger {
+    bool (*checksums_get)(const char *key, int64_t size, struct checksums *ret, void *arg);
+    bool (*is_damaged)(const char *key, void *arg);
+    void (*note_checksums)(const char *name, const char *key, const struct checksums *c, void *arg);
+    void (*note_condition)(const char *name, const char *key, enum blob_condition condition, void *arg);
+};
 
 struct blob_store_options {
     const char *name; /* the alias's, for the log and the metrics; NULL: the store is only being tested */
@@ -49,6 +60,8 @@ struct blob_store_options {
      * store's own, but lists and presigned URLs do not. May be NULL. */
     blob_parked_fn *parked_open;
     void *parked_arg;
+    const struct blob_ledger *ledger; /* may be NULL */
+    void *ledger_arg;
 };
 
 /* `config` is the alias's JSON: {"type":"fs","path":…,"shared":bool} or {"type":"s3","bucket":…,
@@ -105,6 +118,8 @@ struct blob_put {
     int64_t keep_bytes_max;
     /* private */
     struct blob_store *store;
+    char key[96];
+    struct checksums checksums;
     void *impl;
 };
 /* `expected`: the size in bytes; -1: unknown. Does not block. */
@@ -129,10 +144,19 @@ void blob_put_abort(struct blob_put *p);
 /* Reads a part of an object. Objects of fs, and cached ones of s3, come as a file descriptor
  * (for sendfile); others come as a stream of pieces. */
 struct blob_get {
+    /* out: the sink may get bytes before they are verified, so it may have wrong ones after a failure */
+    bool sends_unverified;
+    /* private */
     struct blob_store *store;
+    char key[96];
     const unsigned char *sha256; /* or NULL */
+    int64_t size, offset, length;
+    const struct blob_sink *sink;
+    void *arg;
+    bool is_suspect; /* the ledger has the object as damaged */
+    bool skips_cache;
     void *impl;
-    struct parked_get *parked; /* in place of `impl` */
+    struct file_get *file; /* in place of `impl` */
 };
 struct blob_sink {
     /* The object is a local file. `fd` is valid until blob_get_close. No other callback follows. */
@@ -141,24 +165,32 @@ struct blob_sink {
     void (*on_data)(struct blob_get *g, const void *data, size_t size, void *arg);
     /* Called once, at the end (OK) or on failure, but not after on_file. */
     void (*on_end)(struct blob_get *g, enum err e, const struct why *why, void *arg);
+    /* Optional. As on_data, for the next bytes of a large local file whose rest is still being verified. */
+    void (*on_extent)(struct blob_get *g, int fd, int64_t offset, int64_t length, void *arg);
+    bool verifies_always; /* even a local file that was verified a moment ago */
+    bool skips_cache;     /* reads the store's own object */
 };
-/* `size`: the size of the whole object, from its row. `offset` and `length`: the part to read. */
+/* `size`: the size of the whole object, from its row. `offset` and `length`: the part to read. The bytes
+ * are not verified. */
 MUST_USE enum err blob_get_open(struct blob_store *s, struct blob_get *g, const char *key, int64_t size,
                                 int64_t offset, int64_t length, const struct blob_sink *sink, void *arg,
                                 struct why *why);
-/* The same, but it also uses a cached copy that this process has not written, after comparing the whole copy
- * with `sha256`. Borrows `sha256` until blob_get_close. */
+/* The same, but the read ends with DIGEST_MISMATCH instead of its last byte if any byte is wrong. Only a range
+ * of a large object without checksums is not verified. Borrows `sha256` until blob_get_close. */
 MUST_USE enum err blob_get_by_digest(struct blob_store *s, struct blob_get *g, const char *key,
                                      const unsigned char *sha256, int64_t size, int64_t offset,
                                      int64_t length, const struct blob_sink *sink, void *arg,
                                      struct why *why);
-/* A descriptor gave wrong bytes. True: it was a cached copy, which the next read compares again. */
-bool blob_doubt_copy(struct blob_store *s, const char *key);
 void blob_get_more(struct blob_get *g);
 void blob_get_close(struct blob_get *g); /* call it always; it also cancels */
-/* A file descriptor of the whole object if that needs no waiting (fs, or s3 if the object is
- * cached and needs no comparison), else -1. The caller closes it. */
-int blob_open_now(struct blob_store *s, const char *key);
+/* A descriptor of the whole, verified object if that needs no waiting, else -1. The caller closes it.
+ * The file stays verified while its ctime is *ret_changed. */
+int blob_open_now(struct blob_store *s, const char *key, int64_t size, const unsigned char sha256[32],
+                  struct timespec *ret_changed);
+
+/* These tell the ledger what a reader has found out by itself. */
+void blob_note_condition(struct blob_store *s, const char *key, enum blob_condition condition);
+void blob_note_checksums(struct blob_store *s, const char *key, const struct checksums *c);
 
 /* --- checking --- */
 struct blob_check {
@@ -167,6 +199,8 @@ struct blob_check {
     char key[96];
     int64_t size;
     bool brief;
+    struct blob_get get; /* for blob_check_content */
+    unsigned char sha256[32];
     void (*on_done)(struct blob_check *c, enum err e, const struct why *why);
     void *arg;
     enum err err;
@@ -179,6 +213,11 @@ void blob_check(struct blob_store *s, struct blob_check *c, const char *key, int
                 void (*on_done)(struct blob_check *c, enum err e, const struct why *why), void *arg);
 /* The same with one short attempt, for a caller that can do without the answer. */
 void blob_check_briefly(struct blob_store *s, struct blob_check *c, const char *key, int64_t size,
+                        void (*on_done)(struct blob_check *c, enum err e, const struct why *why), void *arg);
+
+/* The same, but DIGEST_MISMATCH if the object is damaged. Of a bucket, it reads only small objects. */
+void blob_check_content(struct blob_store *s, struct blob_check *c, const char *key, int64_t size,
+                        const unsigned char sha256[32],
                         void (*on_done)(struct blob_check *c, enum err e, const struct why *why), void *arg);
 
 /* --- deleting --- */

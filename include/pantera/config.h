@@ -102,6 +102,7 @@ struct config {
     /* meta.gc */
     uint64_t backup_period_ms;
     const char *backup_storage;
+    uint64_t scrub_interval_ms, scrub_bucket_bytes;
     uint64_t gc_grace_ms;           /* default 10 min: how long the object of a deleted blob stays */
     uint64_t gc_interval_ms;        /* default 30 s */
     uint64_t dashboard_interval_ms; /* default 10 s */

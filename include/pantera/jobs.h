@@ -10,12 +10,13 @@
 #include "pantera/worker/periodic.h"
 
 /* Rows of api/operate/periodic.def, which says what each one does. */
-periodic_fn jobs_run_waiting, shipping_supervise;                       /* jobs.c */
-periodic_fn retention_schedule, advisories_schedule, rewrites_schedule; /* schedule.c */
-periodic_fn contents_read, contents_sweep;                              /* contents.c */
-periodic_fn summaries_read;                                             /* summaries.c */
-periodic_fn parked_objects_move;                                        /* parked.c */
-periodic_fn advisories_match;                                           /* advisories/matcher.c */
+periodic_fn jobs_run_waiting, shipping_supervise; /* jobs.c */
+/* schedule.c */
+periodic_fn retention_schedule, scrub_schedule, repair_schedule, advisories_schedule, rewrites_schedule;
+periodic_fn contents_read, contents_sweep; /* contents.c */
+periodic_fn summaries_read;                /* summaries.c */
+periodic_fn parked_objects_move;           /* parked.c */
+periodic_fn advisories_match;              /* advisories/matcher.c */
 
 /* True if no job runs in this process. A job ends soon after the node has lost the leadership. Any
  * thread. */

@@ -17,9 +17,9 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/backup.h"
+#include "pantera/meta/job.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/registry.h"
-#include "pantera/registry/mend.h"
 #include "src/jobs/backup/continuous/log.h"
 #include "src/jobs/check.h"
 #include "src/jobs/owners.h"
@@ -154,15 +154,6 @@ static void rebuild_later(struct check *c, const struct bad_object *bad)
     job_add(c->job, "to_rebuild", 1);
 }
 
-/* An upload through any node then replaces the object. The check also works while writes fail. */
-static void damage_note(struct check *c, const char *key)
-{
-    struct why why;
-
-    object_note_damaged(key);
-    (void)job_propose(c->job, "fetch.claim", object_damage_claim(key), NULL, &why);
-}
-
 static enum err handle_bad(struct check *c, struct why *why)
 {
     enum err e = OK;
@@ -173,8 +164,6 @@ static enum err handle_bad(struct check *c, struct why *why)
             continue;
         const char *user = first_user(c, &c->arena, bad);
         const char *key = arena_printf(&c->arena, "%s/%s", c->folder, bad->name);
-        if (bad->damaged)
-            damage_note(c, key);
         if (c->repairs)
             e = repair_object(&c->repair, c->store, c->name, bad, &from, why);
         if (!e && !from && object_is_spare(c->job->worker.reader, key))
@@ -282,6 +271,8 @@ static enum err check_folder(struct check *c, unsigned first, struct why *why)
     rest = transfers_end(all, &last);
     if (!e && rest)
         e = fail(why, rest, "%s", last.text);
+    if (c->bad) /* An upload through any node then replaces them. */
+        job_notes_flush(c->job);
     e = e ? e : handle_bad(c, why);
     e = e ? e : handle_surplus(c, why);
     blob_list_free(&c->there);
@@ -308,6 +299,23 @@ static bool store_may_be_skipped(const struct check *c)
            storage_claim_is_dormant(&claim, takeover_get(reader));
 }
 
+/* A check does the scrub's work too. It must also succeed while writes fail. */
+static void dates_note(const struct check *c)
+{
+    struct job *j = c->job;
+    struct scrub_state state = scrub_state_get(j->worker.reader, &j->arena, c->name);
+    struct job_row row;
+    struct why why;
+
+    job_notes_flush(j);
+    if (job_get(j->worker.reader, &j->arena, j->id, &row) != OK)
+        return;
+    state.listed_ms = row.created_ms;
+    if (c->read_all)
+        state.verified_ms = row.created_ms;
+    (void)scrub_state_put(j, c->name, &state, &why);
+}
+
 static enum err check_store(struct check *c, unsigned first, struct why *why)
 {
     enum err e = registry_store_open(&c->job->worker, c->name, &c->store, why);
@@ -321,8 +329,10 @@ static enum err check_store(struct check *c, unsigned first, struct why *why)
     e = e ? e : rebuild_unrepaired(c, why);
     blob_store_close(c->store);
     c->store = NULL;
-    if (!e)
+    if (!e) {
+        dates_note(c);
         return OK;
+    }
     if (e != ERR_CANCELED && store_may_be_skipped(c)) {
         job_warn(c->job, "skipped storage '%.60s', which has no artifacts and could not be checked: %s",
                  c->name, why->text);
@@ -349,7 +359,10 @@ enum err job_check(struct job *j, struct why *why)
 
     if (e)
         return e;
-    e = repair_open(&c.repair, j, json_string_value(json_object_get(j->args, "backups")), why);
+    const char *backups = json_string_value(json_object_get(j->args, "backups"));
+    repair_open(&c.repair, j);
+    if (backups)
+        e = repair_add_backups(&c.repair, backups, why);
 
     /* The list of objects to rebuild ended with the earlier attempt, so this one must find them again. */
     if (json_object_del(j->progress, "to_rebuild") == 0)

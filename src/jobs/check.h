@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/jobs/check.h: shared by check.c, which finds missing and damaged objects, and repair.c. */
+/* src/jobs/check.h: shared by the jobs that find missing and damaged objects, and those that repair them. */
 #ifndef JOBS_CHECK_H
 #define JOBS_CHECK_H
 
 #include "pantera/meta/artifacts/blob.h"
+#include "pantera/meta/artifacts/object_notes.h"
 #include "src/jobs/backup/backup.h"
 
 struct bad_object {
@@ -19,14 +20,11 @@ struct repair {
     struct job *job;
     const char **stores; /* of the cluster, by name */
     unsigned store_count;
-    struct blob_store *backups; /* NULL: none was named */
-    struct catalog catalog;
-    struct repair_backup {
-        bool fetched;
-        struct object_list objects;
-    } * lists; /* one for each entry of the catalog */
+    struct backup_source *sources;
 };
-enum err repair_open(struct repair *r, struct job *j, const char *backups, struct why *why);
+void repair_open(struct repair *r, struct job *j);
+/* Lets it use the backups in a storage. NOT_FOUND: there are none. */
+enum err repair_add_backups(struct repair *r, const char *store, struct why *why);
 void repair_close(struct repair *r);
 /* Puts a good copy in the place of a bad object. *ret_from: where it was found; NULL: nowhere. */
 enum err repair_object(struct repair *r, struct blob_store *to, const char *store,
@@ -34,6 +32,9 @@ enum err repair_object(struct repair *r, struct blob_store *to, const char *stor
 /* For an object without a good copy: forgets the deleted files that `keep_deleted` holds with it, because
  * they would fail every check and backup until their time is over. Acts only if backups were searched. */
 enum err repair_give_up(struct repair *r, const char *store, const struct bad_object *bad, struct why *why);
+
+/* scrub.c */
+enum err scrub_state_put(struct job *j, const char *store, const struct scrub_state *state, struct why *why);
 
 /* replicas.c. CONFLICT: the rows of this node cannot be trusted. */
 enum err replicas_check(struct job *j, struct why *why);

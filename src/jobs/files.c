@@ -47,6 +47,19 @@ enum err store_list_page(struct job *j, struct blob_store *s, const char *folder
     return wait_for(j, &w, why);
 }
 
+static int entry_compare(const void *name, const void *entry)
+{
+    return strcmp(name, ((const struct blob_entry *)entry)->name);
+}
+
+int64_t listed_size(const struct blob_list *folder, const char *name)
+{
+    const struct blob_entry *entry =
+        folder->count ? bsearch(name, folder->entries, folder->count, sizeof *entry, entry_compare) : NULL;
+
+    return entry ? entry->size : -1;
+}
+
 enum err store_list(struct job *j, struct blob_store *s, const char *folder, struct blob_list *ret,
                     struct why *why)
 {

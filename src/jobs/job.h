@@ -39,6 +39,8 @@ MUST_USE enum err job_step(struct job *j, struct why *why);
 MUST_USE enum err job_confirm(struct job *j, struct why *why);
 /* Runs an operation and waits for it. *ret_result may be NULL; otherwise it is the caller's. */
 enum err job_propose(struct job *j, const char *op, json_t *args, json_t **ret_result, struct why *why);
+/* Waits until the cluster has what the job's reads have found out about objects, or has refused it. */
+void job_notes_flush(struct job *j);
 void job_pause(struct job *j, unsigned ms);
 void job_note(struct job *j, const char *name, int64_t value); /* a number of `progress` */
 void job_add(struct job *j, const char *name, int64_t more);
@@ -88,6 +90,7 @@ struct transfer {
     struct blob_get get;
     struct blob_put put;
     struct digester *digester;
+    struct checksums checksums;
     char *piece;
     int64_t done;
     int fd; /* read from it; -1: pieces come from `get` */
@@ -131,6 +134,7 @@ enum err store_list(struct job *j, struct blob_store *s, const char *folder, str
                     struct why *why);
 enum err store_list_after(struct job *j, struct blob_store *s, const char *folder, const char *name,
                           struct blob_list *ret, struct why *why);
+int64_t listed_size(const struct blob_list *folder, const char *name); /* -1: it is not listed */
 /* Lists one page of the objects after `name`. */
 enum err store_list_page(struct job *j, struct blob_store *s, const char *folder, const char *name,
                          struct blob_list *ret, struct why *why);

@@ -18,6 +18,7 @@
 #include "pantera/meta/backup.h"
 #include "pantera/meta/job.h"
 #include "pantera/meta/secret.h"
+#include "pantera/registry/ledger.h"
 #include "src/jobs/backup/continuous/log.h"
 #include "src/jobs/job.h"
 
@@ -79,6 +80,19 @@ enum err job_propose(struct job *j, const char *op, json_t *args, json_t **ret_r
     if (e.proposal.err && why)
         *why = e.proposal.why;
     return e.proposal.err;
+}
+
+static void on_flushed(void *done)
+{
+    *(volatile bool *)done = true;
+}
+
+void job_notes_flush(struct job *j)
+{
+    bool done = false;
+
+    ledger_flush(&j->worker, on_flushed, &done);
+    loop_run_until(&j->worker.loop, &done);
 }
 
 enum err job_confirm(struct job *j, struct why *why)

@@ -43,19 +43,12 @@ void place_folder(const struct place *p, unsigned first, char ret[32])
         snprintf(ret, 32, "blobs/%02x", first);
 }
 
-static int entry_compare(const void *name, const void *entry)
-{
-    return strcmp(name, ((const struct blob_entry *)entry)->name);
-}
-
 int64_t listed_bytes(const struct blob_list *folder, const struct object_record *r)
 {
     char hex[33];
 
     hex_encode(r->id, 16, hex);
-    const struct blob_entry *entry =
-        folder->count ? bsearch(hex, folder->entries, folder->count, sizeof *entry, entry_compare) : NULL;
-    return entry ? entry->size : -1;
+    return listed_size(folder, hex);
 }
 
 static unsigned char *state_of(const struct copying *c, const struct object_record *r)

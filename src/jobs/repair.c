@@ -13,28 +13,46 @@
 
 enum { USERS = 64 };
 
-enum err repair_open(struct repair *r, struct job *j, const char *backups, struct why *why)
-{
-    enum err e;
+/* A storage with backups. */
+struct backup_source {
+    struct backup_source *next;
+    struct blob_store *store;
+    struct catalog catalog;
+    struct repair_backup {
+        bool fetched;
+        struct object_list objects;
+    } * lists; /* one for each entry of the catalog */
+};
 
+void repair_open(struct repair *r, struct job *j)
+{
     *r = (struct repair){ .job = j };
     alias_stores(j->worker.reader, &j->arena, &r->stores, &r->store_count);
-    if (!backups)
-        return OK;
-    e = registry_store_open(&j->worker, backups, &r->backups, why);
-    e = e ? e : catalog_load(j, r->backups, &r->catalog, why);
-    r->lists = arena_alloc(&j->arena, (r->catalog.count + 1) * sizeof *r->lists);
-    if (!e && !r->catalog.count)
-        return fail(why, ERR_NOT_FOUND, "no backups found in storage '%.60s'", backups);
+}
+
+enum err repair_add_backups(struct repair *r, const char *store, struct why *why)
+{
+    struct job *j = r->job;
+    struct backup_source *source = arena_alloc(&j->arena, sizeof *source);
+    enum err e = registry_store_open(&j->worker, store, &source->store, why);
+
+    e = e ? e : catalog_load(j, source->store, &source->catalog, why);
+    source->lists = arena_alloc(&j->arena, (source->catalog.count + 1) * sizeof *source->lists);
+    source->next = r->sources;
+    r->sources = source;
+    if (!e && !source->catalog.count)
+        return fail(why, ERR_NOT_FOUND, "no backups found in storage '%.60s'", store);
     return e;
 }
 
 void repair_close(struct repair *r)
 {
-    for (size_t i = 0; i < r->catalog.count; i++)
-        object_list_close(&r->lists[i].objects);
-    catalog_release(&r->catalog);
-    blob_store_close(r->backups);
+    for (struct backup_source *source = r->sources; source; source = source->next) {
+        for (size_t i = 0; i < source->catalog.count; i++)
+            object_list_close(&source->lists[i].objects);
+        catalog_release(&source->catalog);
+        blob_store_close(source->store);
+    }
 }
 
 /* --- a new object --- */
@@ -101,31 +119,31 @@ static const char *from_other_store(struct repair *r, struct blob_store *to, con
 }
 
 /* Fetches the list at its first use. An unreadable list is empty, because other backups may still help. */
-static const struct object_list *objects_of(struct repair *r, size_t index)
+static const struct object_list *objects_of(struct repair *r, struct backup_source *source, size_t index)
 {
-    struct repair_backup *list = &r->lists[index];
+    struct repair_backup *list = &source->lists[index];
     struct why why = { "" };
 
     if (!list->fetched &&
-        backup_objects(r->job, r->backups, &r->catalog.entries[index], &list->objects, &why))
-        log_warn("jobs", "check: cannot use backup %s: %s", r->catalog.entries[index].name, why.text);
+        backup_objects(r->job, source->store, &source->catalog.entries[index], &list->objects, &why))
+        log_warn("jobs", "check: cannot use backup %s: %s", source->catalog.entries[index].name, why.text);
     list->fetched = true;
     return &list->objects;
 }
 
 /* Tries the backups from the newest one on. Those of other clusters count too: a restored cluster has a new
  * id, and the digest proves that the bytes are right. */
-static const char *from_backup(struct repair *r, struct blob_store *to, const char *store,
-                               const struct bad_object *bad)
+static const char *from_backup(struct repair *r, struct backup_source *source, struct blob_store *to,
+                               const char *store, const struct bad_object *bad)
 {
     char key[96], tried[96] = "";
 
-    for (size_t i = r->catalog.count; i--;) {
-        const struct object_record *record = object_list_find(objects_of(r, i), bad->sha256);
+    for (size_t i = source->catalog.count; i--;) {
+        const struct object_record *record = object_list_find(objects_of(r, source, i), bad->sha256);
         if (!record)
             continue;
-        place_key(&(struct place){ r->backups, r->catalog.entries[i].cluster }, record->id, key);
-        if (strcmp(key, tried) != 0 && copy_from(r, r->backups, key, to, store, bad))
+        place_key(&(struct place){ source->store, source->catalog.entries[i].cluster }, record->id, key);
+        if (strcmp(key, tried) != 0 && copy_from(r, source->store, key, to, store, bad))
             return "the backup";
         memcpy(tried, key, sizeof tried);
     }
@@ -158,7 +176,8 @@ enum err repair_object(struct repair *r, struct blob_store *to, const char *stor
 {
     const char *from = from_other_store(r, to, store, bad);
 
-    from = from ? from : from_backup(r, to, store, bad);
+    for (struct backup_source *source = r->sources; source && !from; source = source->next)
+        from = from_backup(r, source, to, store, bad);
     if (!from && !bad->archived) /* An archived object may be the last copy. */
         from = from_origin(r, store, bad);
     *ret_from = from;
@@ -171,7 +190,7 @@ enum err repair_give_up(struct repair *r, const char *store, const struct bad_ob
     char key[96];
 
     snprintf(key, sizeof key, "blobs/%.2s/%s", bad->name, bad->name);
-    for (bool more = r->backups != NULL; more && !e;) {
+    for (bool more = r->sources != NULL; more && !e;) {
         json_t *result = NULL;
         e = job_propose(r->job, "deleted.lose", json_pack("{s:s, s:s}", "store", store, "key", key), &result,
                         why);

@@ -1,15 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Queues the jobs that the leader starts by itself. If such a job fails, the list of jobs shows that; it does
  * not count as a failure of this periodic work. */
+#include <sys/param.h>
+
 #include "pantera/base/clock.h"
 #include "pantera/jobs.h"
+#include "pantera/meta/addition.h"
+#include "pantera/meta/artifacts/object_notes.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/job.h"
 #include "pantera/meta/upgrade.h"
 #include "src/jobs/advisories/advisories.h"
 
-enum { REWRITE_PAUSE_MS = 60000 };
+enum {
+    REWRITE_PAUSE_MS = 60000,
+    SCRUB_DELAY_MS = 10 * 60000, /* A new leader has more urgent work. */
+    REPAIR_DELAY_MS = 60000,     /* Damage seldom comes alone, and one job should repair all of it. */
+};
 
 static void on_ordered(struct periodic_run *run)
 {
@@ -41,6 +49,29 @@ void retention_schedule(struct periodic_run *run)
     bool has_parts = is_day_over && run->elapsed_ms > 0 && retention_parts_exist(r, clock_wall_ms() - DAY_MS);
 
     job_order(run, "retention", is_day_over && (has_parts || retention_wanted(r)) && !deletions_held(r));
+}
+
+void scrub_schedule(struct periodic_run *run)
+{
+    static uint64_t leading_ms;
+    struct meta_reader *r = run->worker->reader;
+    uint64_t interval_ms = run->worker->config->scrub_interval_ms;
+
+    leading_ms = run->elapsed_ms ? leading_ms + run->elapsed_ms : 0;
+    job_order(run, "scrub",
+              meta_op_available(r, "scrub.note") && leading_ms >= MIN(interval_ms, SCRUB_DELAY_MS) &&
+                  clock_wall_ms() - job_latest(r, "scrub") >= (int64_t)interval_ms);
+}
+
+/* What one job could not repair is tried again after the scrub's interval, when a new copy may exist. */
+void repair_schedule(struct periodic_run *run)
+{
+    struct meta_reader *r = run->worker->reader;
+    int64_t interval_ms = (int64_t)run->worker->config->scrub_interval_ms, now_ms = clock_wall_ms();
+    int64_t tried_ms = job_latest(r, "repair");
+    int64_t found_ms = bad_object_found_after(r, now_ms - tried_ms >= interval_ms ? 0 : tried_ms);
+
+    job_order(run, "repair", found_ms && now_ms - found_ms >= MIN(interval_ms, REPAIR_DELAY_MS));
 }
 
 void advisories_schedule(struct periodic_run *run)

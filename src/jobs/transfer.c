@@ -35,6 +35,7 @@ static void end(struct transfer *t, enum err e, const struct why *why)
         blob_get_close(&t->get);
     t->putting = t->getting = false;
     digester_free(t->digester);
+    checksums_release(&t->checksums);
     free(t->piece);
     t->digester = NULL;
     t->piece = NULL;
@@ -72,7 +73,13 @@ static void source_ended(struct transfer *t)
 
     digester_final(t->digester, &digests);
     memcpy(t->sha256, digests.sha256, sizeof t->sha256);
-    if (t->expected && memcmp(t->sha256, t->expected, sizeof t->sha256) != 0)
+    bool is_damaged = t->expected && memcmp(t->sha256, t->expected, sizeof t->sha256) != 0;
+    if (t->expected && t->from) {
+        blob_note_condition(t->from, t->from_key, is_damaged ? BLOB_DAMAGED : BLOB_INTACT);
+        if (!is_damaged)
+            blob_note_checksums(t->from, t->from_key, &t->checksums);
+    }
+    if (is_damaged)
         end(t, fail(&why, ERR_DIGEST_MISMATCH, "the contents of '%s' do not match the digest", t->from_key),
             &why);
     else if (t->to)
@@ -124,6 +131,7 @@ static void take(struct transfer *t, const void *data, size_t size)
     enum err e;
 
     digester_update(t->digester, data, size);
+    checksums_add(&t->checksums, data, size);
     if (t->to) {
         t->done += (int64_t)size;
         blob_put_write(&t->put, data, size, on_written, t);
@@ -204,6 +212,7 @@ void transfer_start(struct transfer *t, struct loop *loop)
     t->loop = loop;
     t->fd = -1;
     t->done = 0;
+    t->checksums = (struct checksums){ 0 };
     t->digester = digester_new(DIGEST_SHA256);
     if (t->to) {
         e = blob_room(t->to, t->size, &why);

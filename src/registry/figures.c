@@ -14,6 +14,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/metrics.h"
+#include "pantera/meta/artifacts/object_notes.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/registry/usage.h"
 #include "src/registry/index/compose.h"
@@ -241,6 +242,7 @@ void registry_metrics(struct scrape *s, struct meta_reader *r)
 
     metric_set(s, METRIC_PROXY_FLIGHTS, flights_count(), NULL);
     metric_set(s, METRIC_STORE_MISSING_OBJECTS_TOTAL, objects_lost(), NULL);
+    metric_set(s, METRIC_STORE_BAD_OBJECTS, bad_object_count(r), NULL);
     metric_set(s, METRIC_DOCUMENTS_MADE_TOTAL, documents.made, NULL);
     metric_set(s, METRIC_DOCUMENTS_KEPT_BYTES, documents.bytes, NULL);
     metric_set(s, METRIC_DOCUMENTS_FILE_BYTES, documents.file_bytes, NULL);

@@ -80,6 +80,7 @@ struct registry {
     struct policy_cache *policies;
     struct pull_gate *pull_gate;
     uint64_t all_upstreams;        /* block.c: no upstream is blocked while GEN_BLOCK is this */
+    uint64_t all_intact;           /* ledger.c: no object is bad while GEN_BLOB + 1 is this */
     uint64_t all_digests;          /* the same for digests */
     struct ownership_trace *trace; /* while ownership.c decides; or NULL */
     uv_timer_t *sweep_timer;
@@ -179,7 +180,8 @@ struct warm_entry {
     bool inspected;         /* registry_note_inspected */
     bool unstored;          /* proxy/unstored.h; such an entry is not cached */
     enum { DESCRIPTOR_UNREAD, DESCRIPTOR_OF_LIBRARY, DESCRIPTOR_IS_PACKAGE } descriptor;
-    struct timespec file_modified; /* when `fd` was opened */
+    struct timespec file_changed; /* when `fd` was opened */
+    uint64_t opened_ms;           /* by the loop's clock */
     struct artifact_row row;
     bool has_tail;              /* of a document (registry/tail.h) */
     unsigned char revision[32]; /* only with a tail */
@@ -192,7 +194,7 @@ struct warm_entry {
     uint64_t confirmed_ms;
 };
 /* The cache keeps at most `descriptors` files open. */
-struct warm *warm_new(unsigned descriptors);
+struct warm *warm_new(const uv_loop_t *loop, unsigned descriptors);
 void warm_free(struct warm *w);  /* entries in use live until released */
 void warm_sweep(struct warm *w); /* every second */
 /* The entry, with a reference, from the cache or from the rows. NOT_FOUND. */
@@ -297,6 +299,7 @@ void copy_forget(struct worker *w, int64_t repo_id, const char *path, const char
                  void (*done)(void *arg), void *arg);
 /* The error for a lost index of a hosted repository. IO, because to clients NOT_FOUND means no versions. */
 enum err index_lost(const char *path, const char *store, struct why *why);
+enum err object_damaged(const char *path, const char *store, struct why *why); /* IO */
 uint64_t objects_lost(void); /* how often object_lost was called */
 
 #endif

@@ -15,6 +15,7 @@
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/meta/secret.h"
+#include "pantera/registry/ledger.h"
 #include "src/registry/index/compose.h"
 #include "src/registry/policy/policy_view.h"
 #include "src/registry/proxy/flight.h"
@@ -60,7 +61,7 @@ struct registry *registry_new(struct worker *w)
 
     check(r != NULL);
     r->worker = w;
-    r->warm = warm_new(w->descriptors / 8);
+    r->warm = warm_new(&w->loop.uv, w->descriptors / 8);
     r->disk_cache = blob_cache_hold(w->config->cache_dir, w->config->cache_bytes);
     r->downloads = downloads_new(w);
     keys_ref(w->cluster);
@@ -285,6 +286,8 @@ static enum err store_open(struct worker *w, struct arena *a, const char *name, 
         .reload_arg = w,
         .parked_open = store_parked_open,
         .parked_arg = w,
+        .ledger = &registry_ledger,
+        .ledger_arg = w,
     };
     json_t *config = json_loads(sealed, 0, NULL);
     enum err e = config ? OK : fail(why, ERR_INTERNAL, "storage '%s' has an unreadable configuration", name);

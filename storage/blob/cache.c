@@ -4,8 +4,7 @@
  * The mutex protects memory only, not file I/O. So each file name has a random suffix: an eviction
  * can't delete the next file of the same key.
  *
- * Files are not synced, so a power cut can leave anything in them. A file that the scan has found, or whose
- * size or time has changed, is compared with the object's digest before it is used. */
+ * Files are not synced, so a power cut can leave anything in them. Readers verify what they get. */
 #include "cache.h"
 
 #include <dirent.h>
@@ -24,19 +23,14 @@
 #include "pantera/base/ids.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "trust.h"
 #include "writeback.h"
 
 enum { NAME_BYTES = 104, SUFFIX_BYTES = 10, PATH_BYTES = 1200, FIRST_BUCKETS = 256 };
 
-enum { COMPARE_PIECE_BYTES = 64 << 10, PIECES_OF_A_STEP = 128 };
-
-enum trust { COPY_DOUBTED, COPY_COMPARING, COPY_TRUSTED };
-
 struct entry {
     struct entry *chain;         /* next in the bucket */
     struct entry *newer, *older; /* neighbours in the LRU list */
-    enum trust trust;
-    struct timespec modified; /* of a trusted file */
     uint64_t size;
     char name[NAME_BYTES], suffix[SUFFIX_BYTES]; /* the file's name is both; a suffix is ".0123abcd" */
 };
@@ -48,7 +42,7 @@ struct cache_fill {
     uint64_t size, written;
     int fd;
     bool begun, failed, reserved;
-    char name[NAME_BYTES], suffix[SUFFIX_BYTES], temporary[NAME_BYTES];
+    char key[NAME_BYTES], name[NAME_BYTES], suffix[SUFFIX_BYTES], temporary[NAME_BYTES];
 };
 
 struct blob_cache {
@@ -82,12 +76,6 @@ static struct entry *find_file(struct blob_cache *c, const char *name, const cha
 {
     struct entry *e = *find(c, name);
     return e && strcmp(e->suffix, suffix) == 0 ? e : NULL;
-}
-
-static void entry_trust(struct entry *e, const struct stat *file)
-{
-    e->trust = COPY_TRUSTED;
-    e->modified = file->st_mtim;
 }
 
 static void list_remove(struct blob_cache *c, struct entry *e)
@@ -271,6 +259,14 @@ void blob_cache_scan(struct blob_cache *c)
     pthread_mutex_unlock(&c->lock);
 }
 
+bool blob_cache_is_scanned(struct blob_cache *c)
+{
+    pthread_mutex_lock(&c->lock);
+    bool scanned = c->scanned;
+    pthread_mutex_unlock(&c->lock);
+    return scanned;
+}
+
 static void on_shortage(uint64_t bytes, void *arg)
 {
     struct blob_cache *c = arg;
@@ -367,39 +363,8 @@ void blob_cache_close(struct blob_cache *c)
 
 /* --- reading --- */
 
-static bool is_unchanged(const struct entry *e, int fd)
-{
-    struct stat st;
-    return fstat(fd, &st) == 0 && (uint64_t)st.st_size == e->size &&
-           st.st_mtim.tv_sec == e->modified.tv_sec && st.st_mtim.tv_nsec == e->modified.tv_nsec;
-}
-
-int blob_cache_get(struct blob_cache *c, const char *key)
-{
-    char name[NAME_BYTES], path[PATH_BYTES];
-    struct entry seen = { .trust = COPY_DOUBTED };
-    name_of(key, name);
-    pthread_mutex_lock(&c->lock);
-    struct entry *e = *find(c, name);
-    if (e) {
-        list_remove(c, e);
-        list_add_newest(c, e);
-        seen = *e;
-    }
-    pthread_mutex_unlock(&c->lock);
-    if (seen.trust != COPY_TRUSTED)
-        return -1;
-    path_of(c, name, seen.suffix, path);
-    int fd = open(path, O_RDONLY | O_CLOEXEC); /* evicted in between: -1, a miss */
-    if (fd < 0 ? errno != ENOENT : is_unchanged(&seen, fd))
-        return fd;
-    if (fd >= 0)
-        close(fd);
-    blob_cache_doubt(c, key);
-    return -1;
-}
-
-void blob_cache_drop(struct blob_cache *c, const char *key)
+/* Removes the entry from the table, and returns it as a chain of victims. */
+static struct entry *entry_take(struct blob_cache *c, const char *key)
 {
     char name[NAME_BYTES];
     name_of(key, name);
@@ -410,7 +375,44 @@ void blob_cache_drop(struct blob_cache *c, const char *key)
         e->chain = NULL;
     }
     pthread_mutex_unlock(&c->lock);
-    remove_victims(c, e);
+    return e;
+}
+
+/* Forgets the entry of a file that somebody else has deleted, unless the key has a new file by now. */
+static void entry_forget(struct blob_cache *c, const char *name, const char *suffix)
+{
+    pthread_mutex_lock(&c->lock);
+    struct entry *e = find_file(c, name, suffix);
+    if (e)
+        entry_unlink(c, e);
+    pthread_mutex_unlock(&c->lock);
+    free(e);
+}
+
+int blob_cache_get(struct blob_cache *c, const char *key)
+{
+    char name[NAME_BYTES], suffix[SUFFIX_BYTES], path[PATH_BYTES];
+    name_of(key, name);
+    pthread_mutex_lock(&c->lock);
+    struct entry *e = *find(c, name);
+    if (e) {
+        list_remove(c, e);
+        list_add_newest(c, e);
+        memcpy(suffix, e->suffix, sizeof suffix);
+    }
+    pthread_mutex_unlock(&c->lock);
+    if (!e)
+        return -1;
+    path_of(c, name, suffix, path);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0 && errno == ENOENT)
+        entry_forget(c, name, suffix);
+    return fd;
+}
+
+void blob_cache_drop(struct blob_cache *c, const char *key)
+{
+    remove_victims(c, entry_take(c, key));
 }
 
 uint64_t blob_cache_bytes(struct blob_cache *c)
@@ -421,115 +423,39 @@ uint64_t blob_cache_bytes(struct blob_cache *c)
     return bytes;
 }
 
-/* --- comparing --- */
+/* --- damaged copies --- */
 
-struct cache_comparison {
-    struct blob_cache *cache;
-    struct entry seen; /* a copy, because the entry may be evicted meanwhile */
-    unsigned char sha256[32];
-    struct digester *digester;
-    struct stat file;
-    int fd;
-    bool ended;
-    char piece[COMPARE_PIECE_BYTES];
+struct removal {
+    struct work work;
+    char path[PATH_BYTES];
 };
 
-void blob_cache_doubt(struct blob_cache *c, const char *key)
+static void removal_run(struct work *work)
 {
-    char name[NAME_BYTES];
-    name_of(key, name);
-    pthread_mutex_lock(&c->lock);
-    struct entry *e = *find(c, name);
-    if (e && e->trust == COPY_TRUSTED)
-        e->trust = COPY_DOUBTED;
-    pthread_mutex_unlock(&c->lock);
+    unlink(container_of(work, struct removal, work)->path);
 }
 
-bool blob_cache_undecided(struct blob_cache *c, const char *key, const unsigned char sha256[32],
-                          struct cache_comparison **ret)
+static void on_removed(struct work *work)
 {
-    char name[NAME_BYTES];
-    name_of(key, name);
-    pthread_mutex_lock(&c->lock);
-    struct entry *e = *find(c, name);
-    struct cache_comparison *x = e && e->trust == COPY_DOUBTED ? calloc(1, sizeof *x) : NULL;
-    if (x) {
-        e->trust = COPY_COMPARING;
-        x->cache = c;
-        x->seen = *e;
-        x->fd = -1;
-        memcpy(x->sha256, sha256, sizeof x->sha256);
-    }
-    bool undecided = e ? e->trust == COPY_COMPARING : !c->scanned;
-    pthread_mutex_unlock(&c->lock);
-    *ret = x;
-    return undecided;
+    free(container_of(work, struct removal, work));
 }
 
-/* `damage`: what is wrong with the file, or NULL. */
-static void comparison_end(struct cache_comparison *x, const char *damage)
+void blob_cache_reject(struct blob_cache *c, const char *key, struct loop *loop)
 {
-    struct blob_cache *c = x->cache;
-    x->ended = true;
-    if (x->fd >= 0)
-        close(x->fd);
-    x->fd = -1;
-    pthread_mutex_lock(&c->lock);
-    struct entry *e = find_file(c, x->seen.name, x->seen.suffix);
-    if (e && damage) {
-        entry_unlink(c, e);
-        e->chain = NULL;
-        damaged_copies++;
-    } else if (e) {
-        c->bytes += (uint64_t)x->file.st_size - e->size;
-        e->size = (uint64_t)x->file.st_size;
-        entry_trust(e, &x->file);
-    }
-    pthread_mutex_unlock(&c->lock);
-    if (!e || !damage)
+    struct entry *e = entry_take(c, key);
+    if (!e)
         return;
-    log_warn("store", "discarding the cached copy %s/%s%s and reading it from storage again: %s", c->folder,
-             e->name, e->suffix, damage);
-    remove_victims(c, e);
-}
-
-static bool comparison_open(struct cache_comparison *x)
-{
-    char path[PATH_BYTES];
-    path_of(x->cache, x->seen.name, x->seen.suffix, path);
-    x->digester = digester_new(DIGEST_SHA256);
-    x->fd = open(path, O_RDONLY | O_CLOEXEC);
-    return x->fd >= 0 && fstat(x->fd, &x->file) == 0;
-}
-
-bool cache_comparison_step(struct cache_comparison *x)
-{
-    struct digest_values got;
-    ssize_t n = x->fd >= 0 || comparison_open(x) ? 1 : -1;
-    for (unsigned i = 0; n > 0 && i < PIECES_OF_A_STEP; i++)
-        if ((n = read(x->fd, x->piece, sizeof x->piece)) > 0)
-            digester_update(x->digester, x->piece, (size_t)n);
-    if (n < 0) {
-        comparison_end(x, strerror(errno));
-    } else if (n == 0) {
-        digester_final(x->digester, &got);
-        bool same = memcmp(got.sha256, x->sha256, sizeof x->sha256) == 0;
-        comparison_end(x, same ? NULL : "its content does not match its digest");
-    }
-    return !x->ended;
-}
-
-void cache_comparison_free(struct cache_comparison *x)
-{
-    pthread_mutex_lock(&x->cache->lock);
-    struct entry *e = x->ended ? NULL : find_file(x->cache, x->seen.name, x->seen.suffix);
-    if (e)
-        e->trust = COPY_DOUBTED;
-    pthread_mutex_unlock(&x->cache->lock);
-    if (x->fd >= 0)
-        close(x->fd);
-    digester_free(x->digester);
-    free(x);
+    struct removal *r = calloc(1, sizeof *r);
+    check(r != NULL);
+    path_of(c, e->name, e->suffix, r->path);
+    free(e);
+    damaged_copies++;
+    log_warn(
+        "store",
+        "discarding the cached copy %s and reading it from storage again: its content does not match its "
+        "digest",
+        r->path);
+    work_submit(&r->work, loop, removal_run, on_removed);
 }
 
 uint64_t blob_cache_damaged(void)
@@ -552,6 +478,7 @@ struct cache_fill *blob_cache_fill(struct blob_cache *c, const char *key, uint64
         f->suffix[0] = '.';
         random_hex(f->suffix + 1, 4);
         snprintf(f->temporary, sizeof f->temporary, "tmp-%s-%s", c->own, f->suffix + 1);
+        snprintf(f->key, sizeof f->key, "%s", key);
         snprintf(f->name, sizeof f->name, "%s", name);
         f->cache = c;
         f->size = size;
@@ -642,24 +569,26 @@ void cache_fill_write(struct cache_fill *f, const void *data, size_t size)
         log_debug("store", "cannot empty %s: %s", f->temporary, strerror(errno));
 }
 
-static void fill_end(struct cache_fill *f, bool good)
+static void fill_end(struct cache_fill *f, bool good, enum fill_state state)
 {
     struct blob_cache *c = f->cache;
     char from[PATH_BYTES], to[PATH_BYTES];
     path_of(c, f->temporary, "", from);
     path_of(c, f->name, f->suffix, to);
-    struct stat file;
-    good = good && !f->failed && f->fd >= 0 && f->written == f->size && fstat(f->fd, &file) == 0;
+    good = good && !f->failed && f->fd >= 0 && f->written == f->size;
+    int renamed_fd = good && state == FILL_VERIFIED ? fcntl(f->fd, F_DUPFD_CLOEXEC, 0) : -1;
     if (f->fd >= 0 && close(f->fd) != 0)
         good = false;
     good = good && rename(from, to) == 0;
+    if (good && renamed_fd >= 0) /* only now, because renaming changes the file's times */
+        trust_add_written(f->key, renamed_fd);
+    if (renamed_fd >= 0)
+        close(renamed_fd);
     if (!good && f->fd >= 0)
         unlink(from);
     writeback_end(f->writeback, good);
     pthread_mutex_lock(&c->lock);
     struct entry *e = good ? entry_add(c, f->name, f->suffix, f->size) : NULL;
-    if (e)
-        entry_trust(e, &file);
     if (!e && f->reserved)
         c->bytes -= f->size;
     struct cache_fill **at = &c->fills;
@@ -670,21 +599,21 @@ static void fill_end(struct cache_fill *f, bool good)
     free(f);
 }
 
-void cache_fill_commit(struct cache_fill *f)
+void cache_fill_commit(struct cache_fill *f, enum fill_state state)
 {
     if (!f->begun)
         fill_begin(f); /* an empty object */
-    fill_end(f, true);
+    fill_end(f, true, state);
 }
 
 void cache_fill_reject(struct cache_fill *f)
 {
     damaged_copies++;
     log_warn("store", "%s was not cached: the content from storage does not match its digest", f->name);
-    fill_end(f, false);
+    fill_end(f, false, FILL_UNVERIFIED);
 }
 
 void cache_fill_discard(struct cache_fill *f)
 {
-    fill_end(f, false);
+    fill_end(f, false, FILL_UNVERIFIED);
 }

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "file_get.h"
 #include "pantera/base/disk.h"
 #include "pantera/base/fault.h"
 
@@ -100,15 +101,6 @@ enum err fs_fail(struct why *why, int errno_value, const char *what, const char 
 
 /* --- reading --- */
 
-struct fs_get {
-    struct task task;
-    struct blob_get *get; /* NULL: closed before on_file */
-    const struct blob_sink *sink;
-    void *arg;
-    int fd;
-    bool posted;
-};
-
 static int open_object(struct fs_store *s, const char *key)
 {
     char path[PATH_BYTES];
@@ -157,59 +149,19 @@ static void fs_object_check(struct blob_store *s, struct blob_check *c)
     blob_check_end(c, e, &why);
 }
 
-static void get_free(struct fs_get *f)
-{
-    close(f->fd);
-    free(f);
-}
-
-static void on_opened(struct task *task)
-{
-    struct fs_get *f = container_of(task, struct fs_get, task);
-    f->posted = false;
-    if (f->get)
-        f->sink->on_file(f->get, f->fd, f->arg);
-    else
-        get_free(f);
-}
-
-static enum err fs_get_open(struct blob_store *s, struct blob_get *g, const char *key, int64_t size,
-                            int64_t offset, int64_t length, const struct blob_sink *sink, void *arg,
-                            struct why *why)
+static enum err fs_get_open(struct blob_get *g, struct why *why)
 {
     struct stat st = { .st_size = -1 };
-    int fd = open_object((struct fs_store *)s, key);
+    int fd = open_object((struct fs_store *)g->store, g->key);
     if (fd < 0)
-        return read_fail((struct fs_store *)s, errno, key, why);
-    bool right = fstat(fd, &st) == 0 && st.st_size == size;
-    struct fs_get *f = right ? calloc(1, sizeof *f) : NULL;
-    if (!f) {
+        return read_fail((struct fs_store *)g->store, errno, g->key, why);
+    if (fstat(fd, &st) != 0 || st.st_size != g->size) {
         close(fd);
-        return right ? fail(why, ERR_UNAVAILABLE, "out of memory during a download")
-                     : size_fail(key, st.st_size, size, why);
+        return size_fail(g->key, st.st_size, g->size, why);
     }
-    blob_health_worked(s->health, BLOB_READ);
-    f->get = g;
-    f->sink = sink;
-    f->arg = arg;
-    f->fd = fd;
-    f->posted = true;
-    f->task.run = on_opened;
-    g->impl = f;
-    loop_post(s->loop, &f->task);
+    blob_health_worked(g->store->health, BLOB_READ);
+    file_get_begin(g, fd, FILE_IS_OBJECT);
     return OK;
-}
-
-static void fs_get_more(struct blob_get *g)
-{
-}
-
-static void fs_get_close(struct blob_get *g)
-{
-    struct fs_get *f = g->impl;
-    f->get = NULL;
-    if (!f->posted)
-        get_free(f);
 }
 
 static int fs_open_now(struct blob_store *s, const char *key)
@@ -310,8 +262,6 @@ const struct blob_ops blob_fs_ops = {
     .put_finish = fs_put_finish,
     .put_abort = fs_put_abort,
     .get_open = fs_get_open,
-    .get_more = fs_get_more,
-    .get_close = fs_get_close,
     .open_now = fs_open_now,
     .is_there = fs_object_check,
     .delete = fs_delete,

@@ -24,6 +24,7 @@
 #include "pantera/base/fault.h"
 #include "pantera/base/hashing.h"
 #include "pantera/base/log.h"
+#include "trust.h"
 
 enum {
     BUFFER_FIRST = 64 << 10,
@@ -164,10 +165,12 @@ static void put_run(struct work *work)
     disk_wrote(f->store->disk, f->busy_size);
     if (!e)
         e = write_back(f);
-    if (!e && f->last)
-        hashing_final(&f->hashing, &f->digests);
-    else
+    if (e || !f->last) {
         put_account(f, e, what);
+        return;
+    }
+    hashing_final(&f->hashing, &f->digests);
+    trust_add_written(f->key, f->fd);
 }
 
 /* Removes the file of an aborted put. After a crash the caller's garbage row removes it. */

@@ -480,12 +480,9 @@ int bucket_open_now(struct blob_store *s, const char *key)
     return s3_of(s)->cache ? blob_cache_get(s3_of(s)->cache, key) : -1;
 }
 
-bool bucket_doubt_copy(struct blob_store *s, const char *key)
+void bucket_drop_copy(struct blob_store *s, const char *key)
 {
-    struct blob_cache *cache = s3_of(s)->cache;
-    if (cache)
-        blob_cache_doubt(cache, key);
-    return cache != NULL;
+    blob_cache_reject(s3_of(s)->cache, key, s->loop);
 }
 
 enum err bucket_presign(struct blob_store *store, const char *key, unsigned seconds, struct arena *arena,

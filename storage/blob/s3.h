@@ -84,14 +84,14 @@ enum err s3_location_check(const json_t *config, struct why *why); /* bucket, re
 bool bucket_origin_is_valid(const char *endpoint);
 void bucket_close(struct blob_store *s);
 int bucket_open_now(struct blob_store *s, const char *key);
-bool bucket_doubt_copy(struct blob_store *s, const char *key);
+void bucket_drop_copy(struct blob_store *s, const char *key);
 enum err bucket_presign(struct blob_store *s, const char *key, unsigned seconds, struct arena *a,
                         char **ret_url);
 #define BUCKET_OPS                                                                                           \
     .close = bucket_close, .put_begin = s3_put_begin, .put_write = s3_put_write,                             \
     .put_finish = s3_put_finish, .put_abort = s3_put_abort, .get_open = s3_get_open,                         \
     .get_more = s3_get_more, .get_close = s3_get_close, .open_now = bucket_open_now,                         \
-    .doubt_copy = bucket_doubt_copy, .is_there = s3_check, .delete = s3_delete, .list = s3_list,             \
+    .drop_copy = bucket_drop_copy, .is_there = s3_check, .delete = s3_delete, .list = s3_list,               \
     .test = s3_test, .watch = s3_watch, .presign = bucket_presign
 
 /* "name=value&", or "" if the value is empty. */
@@ -197,9 +197,6 @@ void s3_sample_key(char ret[S3_SAMPLE_KEY_BYTES]);
 void s3_sample_prepare(struct s3_call *c, struct s3_store *s, const char *method, const char *key,
                        s3_call_done *on_done);
 
-/* s3_compare.c: runs a comparison on the pool to its end, or until the store is closed. Takes it. */
-void s3_compare(struct s3_store *s, struct cache_comparison *comparison);
-
 /* s3_put.c, s3_get.c */
 enum err s3_put_begin(struct blob_store *s, struct blob_put *p, const char *key, int64_t expected,
                       unsigned digest_kinds, struct why *why);
@@ -210,8 +207,7 @@ void s3_put_finish(struct blob_put *p,
                    void (*on_finished)(struct blob_put *p, enum err e, const struct why *why, void *arg),
                    void *arg);
 void s3_put_abort(struct blob_put *p);
-enum err s3_get_open(struct blob_store *s, struct blob_get *g, const char *key, int64_t size, int64_t offset,
-                     int64_t length, const struct blob_sink *sink, void *arg, struct why *why);
+enum err s3_get_open(struct blob_get *g, struct why *why);
 void s3_check(struct blob_store *s, struct blob_check *c);
 enum err s3_delete(struct blob_store *s, struct blob_delete *d, struct why *why); /* s3_delete.c */
 void s3_list(struct blob_store *s, struct blob_list *l);                          /* s3_list.c */

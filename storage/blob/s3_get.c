@@ -3,20 +3,23 @@
  * server. An interrupted answer continues at the byte where it stopped (s3_call.c). There are two
  * buffers: the sink holds one while the other fills, and when both are full the connection is
  * paused. The first reader of a whole object also writes it into the cache: then a buffer is free
- * when both the sink and the cache have finished with it. Of a whole object with a known digest, the sink
- * gets the last piece only after the digest has matched.
+ * when both the sink and the cache have finished with it. The call reads the verifier's span, which can be longer
+ * than the requested part. The sink never gets the end of a wrong block, and gets its last piece only after all
+ * of the span has matched.
  *
  * Of a large object, this call reads only the first range, and what s3_ahead.c leaves at the end. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
+#include <sys/param.h>
 
+#include "file_get.h"
 #include "s3_ahead.h"
+#include "verifier.h"
 
 enum {
     PIECE_BYTES = 128 << 10,
-    CACHE_WAIT_MS = 2000, /* a reader waits so long for the cache's verdict, unless the store is down */
+    CACHE_WAIT_MS = 2000, /* a reader waits so long for the cache's scan, unless the store is down */
     CACHE_POLL_MOST_MS = 50,
 };
 
@@ -29,39 +32,35 @@ struct s3_get {
     struct s3_call call;
     struct s3_ahead ahead;
     struct task later;
-    struct s3_delay poll; /* another loop may run the comparison that the reader waits for */
+    struct s3_delay poll; /* while the cache is being scanned */
     unsigned waited_ms;
     int64_t size; /* of the whole object */
     struct work work;
     struct s3_store *store;
     struct blob_get *get; /* NULL: closed */
-    const struct blob_sink *sink;
-    void *arg;
-    int fd; /* of a cached object, else -1 */
     struct piece fill, out;
+    struct piece last;       /* the sink's last piece, while it waits for the verdict */
     bool sink_has, pool_has; /* the sink or the pool still needs `out` */
-    bool calling, called, paused, in_sink, later_posted, ended, polling;
+    bool calling, paused, in_sink, later_posted, ended, polling;
     struct cache_fill *tee;
-    enum { TEE_WRITE, TEE_VERIFY, TEE_COMMIT, TEE_DISCARD } tee_job;
-    struct digester *digester; /* NULL: the bytes are not verified */
-    unsigned char sha256[32];  /* a copy, because the pool can outlast the reader */
-    int64_t delivered_bytes;
-    bool is_damaged; /* The pool sets it, so read it only while `pool_has` is false. */
+    enum { TEE_WRITE, TEE_LAST, TEE_DISCARD } tee_job;
+    struct verifier verifier;
+    bool verifies;
+    int64_t position; /* in the object, of the next piece */
+    bool is_damaged;  /* The pool sets it too, so use it only while `pool_has` is false. */
     enum err err;
     struct why why;
 };
 
 static void pump(struct s3_get *g);
-static void sink_give(struct s3_get *g);
 
 static void get_free(struct s3_get *g)
 {
     struct s3_store *s = g->store;
-    if (g->fd >= 0)
-        close(g->fd);
     free(g->fill.data);
     free(g->out.data);
-    digester_free(g->digester);
+    free(g->last.data);
+    verifier_release(&g->verifier);
     free(g);
     s3_unref(s);
 }
@@ -70,35 +69,24 @@ static void get_free(struct s3_get *g)
 
 static void tee_write(struct s3_get *g)
 {
-    if (g->digester)
-        digester_update(g->digester, g->out.data, g->out.size);
+    g->is_damaged = !verifier_check_digest(&g->verifier, g->out.data, g->out.size);
     if (g->tee)
         cache_fill_write(g->tee, g->out.data, g->out.size);
-}
-
-static void tee_verify(struct s3_get *g)
-{
-    struct digest_values got;
-
-    digester_final(g->digester, &got);
-    g->is_damaged = memcmp(got.sha256, g->sha256, sizeof g->sha256) != 0;
-    if (g->tee && g->is_damaged)
-        cache_fill_reject(g->tee);
-    else if (g->tee)
-        cache_fill_commit(g->tee);
 }
 
 static void tee_run(struct work *work)
 {
     struct s3_get *g = container_of(work, struct s3_get, work);
-    if (g->tee_job == TEE_WRITE || g->tee_job == TEE_VERIFY)
+    if (g->tee_job == TEE_WRITE || g->tee_job == TEE_LAST)
         tee_write(g);
-    if (g->tee_job == TEE_VERIFY)
-        tee_verify(g);
-    if (g->tee_job == TEE_COMMIT)
-        cache_fill_commit(g->tee);
-    if (g->tee_job == TEE_DISCARD)
+    if (!g->tee || g->tee_job == TEE_WRITE)
+        return;
+    if (g->is_damaged)
+        cache_fill_reject(g->tee);
+    else if (g->tee_job == TEE_DISCARD)
         cache_fill_discard(g->tee);
+    else
+        cache_fill_commit(g->tee, g->verifies ? FILL_VERIFIED : FILL_UNVERIFIED);
 }
 
 static void on_teed(struct work *work)
@@ -107,8 +95,10 @@ static void on_teed(struct work *work)
     g->pool_has = false;
     if (g->tee_job != TEE_WRITE)
         g->tee = NULL;
-    if (g->tee_job == TEE_VERIFY && g->get && !g->is_damaged)
-        sink_give(g);
+    if (g->tee_job == TEE_LAST && g->get && g->verifier.digester && !g->is_damaged) {
+        blob_note_checksums(&g->store->base, g->get->key, &g->verifier.found);
+        blob_note_condition(&g->store->base, g->get->key, BLOB_INTACT);
+    }
     pump(g);
 }
 
@@ -137,30 +127,61 @@ static void post_pump(struct s3_get *g)
     loop_post(g->store->base.loop, &g->later);
 }
 
-static void sink_give(struct s3_get *g)
+static void sink_give(struct s3_get *g, const char *data, size_t size)
 {
     g->sink_has = true;
     g->in_sink = true; /* keeps `g` if the callback closes it */
-    g->sink->on_data(g->get, g->out.data, g->out.size, g->arg);
+    g->get->sink->on_data(g->get, data, size, g->get->arg);
     g->in_sink = false;
+}
+
+/* Gives the sink the requested bytes of `out`, which begins at `start`. */
+static void sink_offer(struct s3_get *g, int64_t start)
+{
+    int64_t wanted_end = g->get->offset + g->get->length;
+    int64_t first = MAX(start, g->get->offset), end = MIN(g->position, wanted_end);
+    if (first >= end)
+        return;
+    const char *data = g->out.data + (first - start);
+    size_t size = (size_t)(end - first);
+    if (end < wanted_end || !g->verifies) {
+        sink_give(g, data, size);
+        return;
+    }
+    g->last = (struct piece){ malloc(size), size };
+    check(g->last.data != NULL);
+    memcpy(g->last.data, data, size);
 }
 
 static void deliver(struct s3_get *g)
 {
     struct piece full = g->fill;
+    int64_t start = g->position;
     g->fill = g->out;
     g->fill.size = 0;
     g->out = full;
-    g->delivered_bytes += (int64_t)full.size;
-    bool awaits_digest = g->digester && g->delivered_bytes == g->size;
-    if (g->tee || g->digester)
-        tee_submit(g, awaits_digest ? TEE_VERIFY : TEE_WRITE);
+    g->position += (int64_t)full.size;
+    g->is_damaged = !verifier_check_blocks(&g->verifier, full.data, full.size);
+    if (g->is_damaged)
+        return;
+    if (g->tee || g->verifier.digester)
+        tee_submit(g, g->position == g->verifier.end ? TEE_LAST : TEE_WRITE);
     if (g->paused) {
         g->paused = false;
         s3_call_resume(&g->call);
     }
-    if (!awaits_digest)
-        sink_give(g);
+    sink_offer(g, start);
+}
+
+static void sink_end(struct s3_get *g)
+{
+    g->ended = true;
+    if (g->is_damaged)
+        g->err = fail(&g->why, ERR_DIGEST_MISMATCH, "its content does not match its digest");
+    if (g->err == ERR_DIGEST_MISMATCH || g->err == ERR_NOT_FOUND)
+        blob_note_condition(&g->store->base, g->get->key,
+                            g->err == ERR_NOT_FOUND ? BLOB_MISSING : BLOB_DAMAGED);
+    g->get->sink->on_end(g->get, g->err, &g->why, g->get->arg);
 }
 
 /* After a close: waits until nothing runs, discards the unfinished cache file, frees the memory. */
@@ -176,33 +197,28 @@ static void wind_down(struct s3_get *g)
 
 static void rest_read(struct s3_get *g);
 
+static bool is_idle(const struct s3_get *g)
+{
+    return g->get && !g->sink_has && !g->pool_has && !g->ended;
+}
+
 static void pump(struct s3_get *g)
 {
     if (g->calling && g->call.received > 0) /* the object exists, so further requests are worth their cost */
         s3_ahead_start(&g->ahead);
     if (g->get && !g->calling && g->fill.size == 0)
         rest_read(g);
-    while (g->get && g->fd < 0 && !g->sink_has && !g->pool_has && g->fill.size > 0)
+    while (is_idle(g) && !g->is_damaged && g->fill.size > 0)
         deliver(g);
-    if (!g->get) {
+    if (is_idle(g) && !g->is_damaged && g->last.size > 0 && g->position == g->verifier.end) {
+        size_t size = g->last.size;
+        g->last.size = 0;
+        sink_give(g, g->last.data, size);
+    }
+    if (!g->get)
         wind_down(g);
-        return;
-    }
-    if (g->fd >= 0) {
-        bool first = !g->called;
-        g->called = true;
-        if (first)
-            g->sink->on_file(g->get, g->fd, g->arg); /* may close, and so free */
-    } else if (g->calling || g->ahead.first || g->sink_has || g->pool_has || g->fill.size > 0 || g->ended) {
-        return;
-    } else if (g->tee) {
-        tee_submit(g, g->err == OK ? TEE_COMMIT : TEE_DISCARD);
-    } else {
-        g->ended = true;
-        if (g->is_damaged)
-            g->err = fail(&g->why, ERR_DIGEST_MISMATCH, "its content does not match its digest");
-        g->sink->on_end(g->get, g->err, &g->why, g->arg);
-    }
+    else if (is_idle(g) && (g->is_damaged || (!g->calling && !g->ahead.first && g->fill.size == 0)))
+        sink_end(g); /* Closing cancels the rest, and discards the cache's file. */
 }
 
 /* --- the server's side --- */
@@ -297,16 +313,12 @@ static void on_poll(struct s3_delay *d)
     choose_source(g);
 }
 
-/* True: the cache may have a good copy soon, and choose_source runs again. */
-static bool await_cache(struct s3_get *g)
+/* True: choose_source runs again. */
+static bool await_scan(struct s3_get *g)
 {
     struct s3_store *s = g->store;
-    struct cache_comparison *comparison = NULL;
-    if (!g->get->sha256 || !blob_cache_undecided(s->cache, g->call.key, g->get->sha256, &comparison))
-        return false;
-    if (comparison)
-        s3_compare(s, comparison);
-    if (g->waited_ms >= CACHE_WAIT_MS && !blob_is_down(&s->base, BLOB_READ))
+    if (blob_cache_is_scanned(s->cache) ||
+        (g->waited_ms >= CACHE_WAIT_MS && !blob_is_down(&s->base, BLOB_READ)))
         return false;
     unsigned ms = g->waited_ms / 4 < CACHE_POLL_MOST_MS ? g->waited_ms / 4 + 1 : CACHE_POLL_MOST_MS;
     g->waited_ms += ms;
@@ -315,49 +327,58 @@ static bool await_cache(struct s3_get *g)
     return true;
 }
 
-static void choose_source(struct s3_get *g)
+static void stream_begin(struct s3_get *g)
 {
-    struct blob_cache *cache = g->store->cache;
-    if (cache && (g->fd = blob_cache_get(cache, g->call.key)) < 0) {
-        if (await_cache(g))
-            return;
-        g->fd = blob_cache_get(cache, g->call.key); /* a comparison may have just ended */
-    }
-    if (g->fd >= 0 || (g->call.length == 0 && g->size > 0)) { /* nothing to ask for */
+    struct blob_get *get = g->get;
+    /* The blocks of a range may be right, but they must not complete a download that has wrong ones. */
+    g->is_damaged = get->is_suspect && get->length < get->size;
+    if (g->is_damaged || (get->length == 0 && get->size > 0)) { /* nothing to ask for */
         post_pump(g);
         return;
     }
-    if (cache && !g->call.ranged)
-        g->tee = blob_cache_fill(cache, g->call.key, (uint64_t)g->size);
-    if (g->get->sha256 && !g->call.ranged) {
-        g->digester = digester_new(DIGEST_SHA256);
-        memcpy(g->sha256, g->get->sha256, sizeof g->sha256);
-    }
+    get->sends_unverified = true;
+    g->verifies = verifier_init(&g->verifier, get, VERIFY_THOROUGHLY);
+    g->position = g->call.offset = g->verifier.first;
+    g->call.length = g->verifier.end - g->verifier.first;
+    g->call.ranged = g->call.length != g->size;
+    if (g->store->cache && !get->sink->skips_cache && !g->call.ranged && g->size > 0)
+        g->tee = blob_cache_fill(g->store->cache, get->key, (uint64_t)g->size);
     if (g->call.length >= S3_AHEAD_FROM)
         call_divide(g);
     g->calling = true;
     s3_call_start(&g->call);
 }
 
-enum err s3_get_open(struct blob_store *s, struct blob_get *get, const char *key, int64_t size,
-                     int64_t offset, int64_t length, const struct blob_sink *sink, void *arg, struct why *why)
+static void choose_source(struct s3_get *g)
+{
+    struct blob_get *get = g->get;
+    struct blob_cache *cache = get->skips_cache ? NULL : g->store->cache;
+    int fd = cache ? blob_cache_get(cache, get->key) : -1;
+    if (cache && fd < 0) {
+        if (await_scan(g))
+            return;
+        fd = blob_cache_get(cache, get->key); /* the scan may have just ended */
+    }
+    if (fd < 0) {
+        stream_begin(g);
+        return;
+    }
+    get->impl = NULL;
+    get_free(g);
+    file_get_begin(get, fd, FILE_IS_COPY);
+}
+
+enum err s3_get_open(struct blob_get *get, struct why *why)
 {
     struct s3_get *g = calloc(1, sizeof *g);
-    if (!g)
-        return fail(why, ERR_UNAVAILABLE, "out of memory during a download");
-    g->store = s3_of(s);
+    check(g != NULL);
+    g->store = s3_of(get->store);
     s3_ref(g->store);
     g->get = get;
-    g->sink = sink;
-    g->arg = arg;
-    g->fd = -1;
-    g->size = size;
+    g->size = get->size;
     get->impl = g;
-    s3_call_prepare(&g->call, g->store, "GET", key, on_done);
-    g->call.ranged = offset != 0 || length != size;
-    g->call.object_size = size;
-    g->call.offset = offset;
-    g->call.length = length;
+    s3_call_prepare(&g->call, g->store, "GET", get->key, on_done);
+    g->call.object_size = get->size;
     g->call.on_data = on_data;
     choose_source(g);
     return OK;

@@ -36,7 +36,7 @@ static void append_run(struct work *work)
     cache_fill_make_room(c->fill, c->size);
     cache_fill_write(c->fill, c->data, c->size);
     if (c->is_last) {
-        cache_fill_commit(c->fill);
+        cache_fill_commit(c->fill, FILL_VERIFIED);
         c->fill = NULL;
     }
 }

@@ -6,10 +6,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
-#include "parked.h"
-#include "pantera/base/disk.h"
+#include "file_get.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/disk.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/ids.h"
 
@@ -69,6 +70,8 @@ enum err blob_store_open(const struct blob_store_options *o, const json_t *confi
         check((*ret)->name != NULL);
         (*ret)->parked_open = o->parked_open;
         (*ret)->parked_arg = o->parked_arg;
+        (*ret)->ledger = o->ledger;
+        (*ret)->ledger_arg = o->ledger_arg;
         (*ret)->config_reload = o->config_reload;
         (*ret)->reload_arg = o->reload_arg;
         (*ret)->opened_config = json_deep_copy(config);
@@ -143,6 +146,7 @@ enum err blob_put_begin(struct blob_store *s, struct blob_put *p, const char *ke
         return key_refused(why);
     if (address_is_outdated(s))
         return fail(why, ERR_UNAVAILABLE, "storage '%.100s' has just got a new address; try again", s->name);
+    snprintf(p->key, sizeof p->key, "%s", key);
     return s->ops->put_begin(s, p, key, expected, digest_kinds, why);
 }
 
@@ -150,6 +154,7 @@ void blob_put_write(struct blob_put *p, const void *data, size_t size,
                     void (*on_written)(struct blob_put *p, enum err e, const struct why *why, void *arg),
                     void *arg)
 {
+    checksums_add(&p->checksums, data, size); /* on the loop, because it costs less than a copy */
     p->store->ops->put_write(p, data, size, on_written, arg);
 }
 
@@ -157,6 +162,8 @@ void blob_put_finish(struct blob_put *p,
                      void (*on_finished)(struct blob_put *p, enum err e, const struct why *why, void *arg),
                      void *arg)
 {
+    blob_note_checksums(p->store, p->key, &p->checksums);
+    checksums_release(&p->checksums);
     p->store->ops->put_finish(p, on_finished, arg);
 }
 
@@ -173,6 +180,39 @@ void blob_put_abort(struct blob_put *p)
     if (p->impl)
         p->store->ops->put_abort(p);
     p->impl = NULL;
+    checksums_release(&p->checksums);
+}
+
+void blob_note_condition(struct blob_store *s, const char *key, enum blob_condition condition)
+{
+    if (s->ledger)
+        s->ledger->note_condition(s->name, key, condition, s->ledger_arg);
+}
+
+void blob_note_checksums(struct blob_store *s, const char *key, const struct checksums *c)
+{
+    if (s->ledger && c->size > CHECKSUMS_SMALL_BYTES)
+        s->ledger->note_checksums(s->name, key, c, s->ledger_arg);
+}
+
+static bool is_suspect(const struct blob_store *s, const char *key)
+{
+    return s->ledger && s->ledger->is_damaged(key, s->ledger_arg);
+}
+
+static enum err parked_open(struct blob_store *s, const char *key, int *ret_fd, struct why *why)
+{
+    return s->parked_open ? s->parked_open(s->name, key, ret_fd, why, s->parked_arg) : ERR_NOT_FOUND;
+}
+
+static enum err parked_check(struct blob_store *s, const char *key, struct why *why)
+{
+    int fd;
+    enum err e = parked_open(s, key, &fd, why);
+
+    if (e == OK)
+        close(fd);
+    return e;
 }
 
 enum err blob_get_open(struct blob_store *s, struct blob_get *g, const char *key, int64_t size,
@@ -186,42 +226,64 @@ enum err blob_get_by_digest(struct blob_store *s, struct blob_get *g, const char
                             const unsigned char *sha256, int64_t size, int64_t offset, int64_t length,
                             const struct blob_sink *sink, void *arg, struct why *why)
 {
-    g->store = s;
-    g->sha256 = sha256;
-    g->impl = NULL;
-    g->parked = NULL;
+    int fd;
+
+    *g = (struct blob_get){ .store = s,
+                            .sha256 = sha256,
+                            .size = size,
+                            .offset = offset,
+                            .length = length,
+                            .sink = sink,
+                            .arg = arg };
     if (!key_valid(key))
         return key_refused(why);
     if (size < 0 || offset < 0 || length < 0 || offset > size || length > size - offset)
         return fail(why, ERR_RANGE, "the requested range is outside the object");
-    enum err e = parked_get_open(g, key, sink, arg, why);
-    return e == ERR_NOT_FOUND ? s->ops->get_open(s, g, key, size, offset, length, sink, arg, why) : e;
+    snprintf(g->key, sizeof g->key, "%s", key);
+    g->skips_cache = sink->skips_cache;
+    g->is_suspect = sha256 && is_suspect(s, key);
+    enum err e = parked_open(s, key, &fd, why);
+    if (e == OK)
+        file_get_begin(g, fd, FILE_IS_OBJECT);
+    else if (e == ERR_NOT_FOUND)
+        e = s->ops->get_open(g, why);
+    if (e == ERR_NOT_FOUND)
+        blob_note_condition(s, key, BLOB_MISSING);
+    return e;
 }
 
 void blob_get_more(struct blob_get *g)
 {
     if (g->impl)
         g->store->ops->get_more(g);
+    if (g->file)
+        file_get_more(g->file);
 }
 
 void blob_get_close(struct blob_get *g)
 {
     if (g->impl)
         g->store->ops->get_close(g);
-    if (g->parked)
-        parked_get_close(g->parked);
+    if (g->file)
+        file_get_close(g->file);
     g->impl = NULL;
-    g->parked = NULL;
+    g->file = NULL;
 }
 
-int blob_open_now(struct blob_store *s, const char *key)
+int blob_open_now(struct blob_store *s, const char *key, int64_t size, const unsigned char sha256[32],
+                  struct timespec *ret_changed)
 {
-    return key_valid(key) ? s->ops->open_now(s, key) : -1;
-}
+    struct stat file;
+    int fd = key_valid(key) && !is_suspect(s, key) ? s->ops->open_now(s, key) : -1;
 
-bool blob_doubt_copy(struct blob_store *s, const char *key)
-{
-    return s->ops->doubt_copy && s->ops->doubt_copy(s, key);
+    if (fd < 0)
+        return -1;
+    if (fstat(fd, &file) != 0 || file.st_size != size || !file_is_verified(fd, &file, key, sha256)) {
+        close(fd);
+        return -1;
+    }
+    *ret_changed = file.st_ctim;
+    return fd;
 }
 
 bool blob_is_bucket(const struct blob_store *s)
@@ -238,6 +300,8 @@ static void on_checked(struct task *task)
 
 void blob_check_end(struct blob_check *c, enum err e, const struct why *why)
 {
+    if (e == ERR_NOT_FOUND)
+        blob_note_condition(c->store, c->key, BLOB_MISSING);
     c->err = e;
     c->why = why ? *why : (struct why){ "" };
     c->task.run = on_checked;

@@ -27,13 +27,12 @@ struct blob_ops {
                        void (*on_finished)(struct blob_put *p, enum err e, const struct why *why, void *arg),
                        void *arg);
     void (*put_abort)(struct blob_put *p);
-    enum err (*get_open)(struct blob_store *s, struct blob_get *g, const char *key, int64_t size,
-                         int64_t offset, int64_t length, const struct blob_sink *sink, void *arg,
-                         struct why *why);
+    enum err (*get_open)(struct blob_get *g, struct why *why); /* sets g->impl, or calls file_get_begin */
     void (*get_more)(struct blob_get *g);
     void (*get_close)(struct blob_get *g);
-    int (*open_now)(struct blob_store *s, const char *key);
-    bool (*doubt_copy)(struct blob_store *s, const char *key);    /* or NULL */
+    int (*open_now)(struct blob_store *s, const char *key); /* the local file, unverified; or -1 */
+    void (*drop_copy)(struct blob_store *s,
+                      const char *key); /* it is damaged; only for stores with a cache */
     void (*is_there)(struct blob_store *s, struct blob_check *c); /* must call blob_check_end */
     enum err (*delete)(struct blob_store *s, struct blob_delete *d, struct why *why);
     void (*list)(struct blob_store *s, struct blob_list *l); /* calls l->on_done later */
@@ -54,7 +53,9 @@ struct blob_store {
      * that. */
     int64_t redirect_bytes;
     unsigned redirect_seconds;
-    char *name; /* for parked_open */
+    char *name; /* for parked_open and the ledger */
+    const struct blob_ledger *ledger;
+    void *ledger_arg;
     blob_parked_fn *parked_open;
     void *parked_arg;
     /* See blob_store_options.config_reload. `address_stamp` is GEN_REPO + 1 at the last reload. */

@@ -56,6 +56,7 @@ static const struct watched {
     { "exception", GEN_COOLDOWN, INT_AND_TEXT },
     { "downloaded_version", GEN_USE, SECOND_TEXT },
     { "blob", GEN_BLOB, WHOLE },
+    { "bad_object", GEN_BLOB, WHOLE },
     { "artifact", GEN_ARTIFACT, INT_AND_TEXT },
     { "incomplete_release", GEN_ARTIFACT, INT_AND_TEXT }, /* its prefix counts as a path */
     { "retired_name", GEN_FOLDER, INT_AND_TEXT },
@@ -103,7 +104,7 @@ static const struct watched {
     UNCACHED("webhook"), UNCACHED("webhook_delivery"), UNCACHED("rewrite"), UNCACHED("periodic_work"),
     UNCACHED("repository_blob"), UNCACHED("part_claim"), UNCACHED("collected_part"),
     UNCACHED("package_usage"),
-    UNCACHED("store_usage"), UNCACHED("parked_piece"),
+    UNCACHED("store_usage"), UNCACHED("parked_piece"), UNCACHED("object_checksums"), UNCACHED("store_scrub"),
     UNCACHED("agent"), UNCACHED("agent_event"), UNCACHED("agent_policy"), UNCACHED("content_blob"),
     UNCACHED("workload"), UNCACHED("workload_image"), UNCACHED("workload_threat"), UNCACHED("former_use"),
     /* clang-format on */
@@ -255,7 +256,7 @@ void change_hold_generations(struct meta *m, const void *changeset, int size)
         }
         if (w->shape == USERS_OF_ROLE)
             hold_users(m, text_of(key_value(change, op, 0)));
-        else if (w->shape != NO_CACHE && (w->kind != GEN_BLOB || blob_moved(change, op)))
+        else if (w->shape != NO_CACHE && (strcmp(table, "blob") != 0 || blob_moved(change, op)))
             hold(m, w, change, op);
     }
     check(sqlite3changeset_finalize(change) == SQLITE_OK);

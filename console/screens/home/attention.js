@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What needs attention: new advisories, failing upstreams, suspended retention rules, and for operators also
-// copies, backups, shortenedHistory, certificates, disks, storages, members, upgrades and the directory.
+// copies, backups, damagedFiles, shortenedHistory, certificates, disks, storages, members, upgrades and the
+// directory.
 import {get} from '../../api.js';
 import {repositoryUrl, row, rows} from '../../components.js';
 import {h} from '../../dom.js';
@@ -153,6 +154,18 @@ function failingWork(metrics) {
 }
 
 /** @type {(metrics: Metrics) => Problem[]} */
+function damagedFiles(metrics) {
+  if (!metrics.value('store_bad_objects')) return [];
+  return [{
+    tone: 'bad',
+    icon: 'disk',
+    title: t('attention.damaged'),
+    text: t('attention.damaged.why'),
+    href: '/console/system/jobs',
+  }];
+}
+
+/** @type {(metrics: Metrics) => Problem[]} */
 function shortenedHistory(metrics) {
   if (!metrics.value('download_history_shortened')) return [];
   return [{
@@ -254,7 +267,8 @@ export async function attention(all, stats, continuous, reader) {
     reader.may('api_agent_permissions', 'read') ? pausedRetention() : []
   ]);
   const checks = [
-    failedJobs, failingWork, shortenedHistory, certificates, disks, ...(stats.artifact_count ? [backups] : [])
+    failedJobs, failingWork, damagedFiles, shortenedHistory, certificates, disks,
+    ...(stats.artifact_count ? [backups] : [])
   ];
   const problems = [
     ...(continuous ? [...ownership(continuous), ...continuousBackup(continuous)] : []), ...matches,

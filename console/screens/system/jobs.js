@@ -25,6 +25,8 @@ const ICONS = {
   verify: 'shield',
   restore: 'refresh',
   check: 'check',
+  scrub: 'check',
+  repair: 'refresh',
   retention: 'trash',
   relocate: 'arrow'
 };

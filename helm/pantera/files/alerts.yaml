@@ -154,6 +154,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: artifacts are missing from the object store"
           description: "Objects were deleted manually or by a lifecycle rule. The log lists them. Upload them again to repair them."
+      - alert: PanteraObjectsDamaged
+        expr: max by (job) (pantera_store_bad_objects) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Stored files are missing or damaged, and could not be repaired automatically"
+          description: "Run `pantera status` to see them. Upload them again, or run `pantera check --repair`."
       - alert: PanteraCertificateExpires
         expr: pantera_certificate_expires_seconds - time() < 7 * 86400
         labels: {severity: critical}

@@ -19,7 +19,7 @@ enum gen_kind {
     GEN_POLICY,   /* 0                              implied roles, settings, keys, providers, exceptions */
     GEN_REPO,     /* 0                              repositories, storage aliases and waivers */
     GEN_ARTIFACT, /* gen_artifact_hash(repo, path)  the artifact at a path */
-    GEN_BLOB,     /* 0                              a blob's missing object was replaced */
+    GEN_BLOB,     /* 0                              an object was found to be bad, or was replaced */
     GEN_UPSTREAM, /* as GEN_ARTIFACT                what a proxy knows about the path */
     GEN_CLAIM,    /* as GEN_ARTIFACT                which node fetches the path; which member owns it */
     GEN_PURGE,    /* the repository's id            a proxy forgot what is missing, or a group an owner */

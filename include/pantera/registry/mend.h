@@ -12,18 +12,11 @@
 /* --- detecting --- */
 
 /* As registry_load and registry_fd, but a lost object gives DIGEST_MISMATCH, which no other failure does.
- * `digests` are then those of the row. The caller of registry_fd_intact compares the digest itself. */
+ * `digests` are then those of the row. */
 void registry_load_intact(struct worker *w, const struct repo *repo, const char *path, size_t limit,
                           registry_load_cb *done, void *arg);
 void registry_fd_intact(struct worker *w, const struct repo *repo, const char *path, registry_fd_cb *done,
                         void *arg);
-
-/* Notes that the object with this key has wrong bytes, so that the next stage of this process with the right
- * bytes replaces it. A store's own answer only shows that an object exists. Any thread. */
-void object_note_damaged(const char *key);
-/* The arguments with which the operation fetch.claim notes that for all nodes, for a week. Any thread. */
-json_t *object_damage_claim(const char *key);
-bool object_is_damaged(struct worker *w, const char *key);
 
 /* --- the rows that remain --- */
 

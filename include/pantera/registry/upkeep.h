@@ -24,6 +24,9 @@ periodic_fn absences_store;
 /* --- proxy/cache_quota.c --- */
 periodic_fn cache_quotas_enforce;
 
+/* --- read/ledger.c --- */
+periodic_fn ledger_store;
+
 /* --- write/keys.c --- */
 /* Announces this start of the process once, which frees the keys of earlier starts. Sends abandoned keys. */
 periodic_fn upload_keys_return;

@@ -115,6 +115,44 @@ static void storage_evaluate(struct status_run *run)
     }
 }
 
+/* Describes how recently a storage location's content was verified. */
+static const char *verification_text(struct arena *a, const json_t *storage)
+{
+    const char *name = json_get_text(storage, "name"), *listed = json_string_at(storage, "listed");
+    const char *verified = json_string_at(storage, "verified");
+    json_int_t percent = json_integer_value(json_object_get(storage, "round_percent"));
+
+    if (!listed)
+        return arena_printf(a, "'%s' has not been verified yet", name);
+    if (verified)
+        return arena_printf(a, "'%s' was listed on %.10s, and all content verified since %.10s", name, listed,
+                            verified);
+    return arena_printf(a, "'%s' was listed on %.10s, and %lld%% of its content verified", name, listed,
+                        percent);
+}
+
+static void integrity_evaluate(struct status_run *run)
+{
+    const json_t *state = status_get(run, "/check"), *problems = json_object_get(state, "problems"), *item;
+    json_int_t count = json_integer_value(json_object_get(state, "problem_count"));
+    json_int_t scrub = json_integer_value(json_object_get(state, "incomplete_scrub"));
+    size_t i;
+
+    json_array_foreach (problems, i, item)
+        status_note(run, json_flag_at(item, "is_needed") ? STATUS_FAILING : STATUS_WARNING,
+                    "'%s' is %s; upload it again, or run `pantera check --repair`",
+                    json_get_text(item, "path"), json_get_text(item, "problem"));
+    if (count > (json_int_t)json_array_size(problems))
+        status_note(run, STATUS_FAILING, "%lld objects are missing or damaged; run `pantera check --repair`",
+                    count);
+    if (scrub)
+        status_note(run, STATUS_WARNING,
+                    "The last scrub could not verify everything; see `pantera job show %lld`", scrub);
+    json_array_foreach (json_object_get(state, "storages"), i, item)
+        status_note(run, STATUS_OK, "%s%s", count ? "" : "No known damage; ",
+                    verification_text(&run->cli->arena, item));
+}
+
 static void certificates_evaluate(struct status_run *run)
 {
     json_t *expiries = status_metric(run, "pantera_certificate_expires_seconds", "file"), *expiry;
@@ -309,6 +347,7 @@ static void agents_evaluate(struct status_run *run)
 const struct status_check status_checks[] = {
     { "cluster", cluster_evaluate, "All nodes are reachable" },
     { "storage", storage_evaluate, "No reported failures, and the data disks have space" },
+    { "integrity", integrity_evaluate, "No files are stored yet" },
     { "certificates", certificates_evaluate, "None of this node's certificates expires soon" },
     { "repositories", repositories_evaluate, "No reported upstream failures in those that you can read" },
     { "writes", writes_evaluate, "No repository that you can read is read-only" },

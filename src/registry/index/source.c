@@ -194,7 +194,7 @@ void source_read_stored(struct source *s, source_cb *done, void *arg)
     } else if (may_stay_in_file(s) && !registry_stat(s->worker->registry, &s->arena, repo, s->opened, &row) &&
                row.size >= (int64_t)STREAMED_FROM) {
         memcpy(s->sha256, row.digests.sha256, 32); /* may have changed since source_open */
-        registry_fd_verified(s->worker, repo, s->opened, (int64_t)d->kind->limit, on_file, s);
+        registry_fd(s->worker, repo, s->opened, (int64_t)d->kind->limit, on_file, s);
     } else {
         size_t limit = s->pub.proxied ? d->kind->limit : HOSTED_DOCUMENT_MAX;
         registry_load_keep(s->worker, repo, path_of(s), limit, on_loaded, s);

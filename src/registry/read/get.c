@@ -21,7 +21,6 @@
 #include "pantera/http/record.h"
 #include "pantera/http/tether.h"
 #include "pantera/registry/download_recorder.h"
-#include "pantera/registry/mend.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/usage.h"
 #include "pantera/reply/explain.h"
@@ -112,18 +111,6 @@ static bool get_lost(struct get *g, const struct why *reason, enum err *ret, str
     return s != NULL;
 }
 
-/* A proxy's damaged copy counts as missing, so that the proxy fetches the file again. */
-static enum err get_damaged(struct get *g, struct why *why)
-{
-    if (!g->copy_of)
-        return fail(why, ERR_IO,
-                    "the content of '%.100s' is damaged in storage '%.60s'; upload the file again, or ask an "
-                    "administrator to run 'pantera check --repair'",
-                    g->path, g->entry->row.store);
-    object_note_damaged(g->entry->row.key);
-    return ERR_NOT_FOUND;
-}
-
 /* --- bytes --- */
 
 static void get_part(struct get *g);
@@ -132,8 +119,8 @@ static void get_fail(struct get *g, enum err e, const struct why *reason)
 {
     struct why text = *reason, *why = &text;
 
-    if (e == ERR_DIGEST_MISMATCH)
-        e = get_damaged(g, why);
+    if (e == ERR_DIGEST_MISMATCH) /* A proxy's copy counts as missing, so that it is fetched again. */
+        e = g->copy_of ? ERR_NOT_FOUND : object_damaged(g->path, g->entry->row.store, why);
     if (e == ERR_NOT_FOUND && get_lost(g, reason, &e, &text))
         return;
     if (g->begun) {
@@ -196,6 +183,17 @@ static void on_piece_sent(struct http_request *req, void *arg)
     blob_get_more(&g->blob);
 }
 
+static void on_extent(struct blob_get *blob, int fd, int64_t offset, int64_t length, void *arg)
+{
+    struct get *g = arg;
+
+    get_begin(g);
+    if (g->req->method == HTTP_M_HEAD)
+        http_reply_end(g->req);
+    else
+        http_reply_file(g->req, fd, offset, length, on_piece_sent, g);
+}
+
 static void on_data(struct blob_get *blob, const void *data, size_t size, void *arg)
 {
     struct get *g = arg;
@@ -217,20 +215,18 @@ static void on_end(struct blob_get *blob, enum err e, const struct why *why, voi
 {
     struct get *g = arg;
 
-    (void)blob;
-    if (e == OK && g->status == 200)
-        object_note_intact(g->registry->worker, g->entry->row.key);
+    bool client_may_have_damage = blob->sends_unverified && (g->begun || !g->copy_of);
     if (e == OK)
         on_part_sent(g->req, g);
-    else if (e == ERR_DIGEST_MISMATCH && (g->begun || !g->copy_of)) /* A proxy can still fetch it again. */
-        damaged_download_note(g->req, g->repo_id, g->path, g->entry->row.key, get_fail_damaged, g);
+    else if (e == ERR_DIGEST_MISMATCH && client_may_have_damage)
+        damaged_download_note(g->req, g->repo_id, g->path, get_fail_damaged, g);
     else
         get_fail(g, e, why);
 }
 
 static void get_bytes(struct get *g)
 {
-    static const struct blob_sink sink = { on_file, on_data, on_end };
+    static const struct blob_sink sink = { on_file, on_data, on_end, on_extent };
     const struct http_range *r = &g->ranges[g->at];
     struct why why = { "" };
     enum err e = OK;
@@ -376,10 +372,6 @@ static void get_send(struct get *g)
 {
     entry_open(g->registry, g->entry);
     g->fd = g->entry->fd; /* open as long as we hold the entry */
-    if (g->fd < 0 && g->status == 206 && object_is_damaged(g->registry->worker, g->entry->row.key)) {
-        get_fail_damaged(g);
-        return;
-    }
     if (g->fd < 0 && g->copy_of)
         reading_begin(g->registry->downloads, &g->reading, g->entry);
     get_part(g);

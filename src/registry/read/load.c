@@ -1,15 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads an artifact for the server itself, into memory or as a descriptor.
- * Checks no policy. */
+ * Checks no policy. The store verifies the bytes. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <fcntl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "pantera/base/input.h"
 #include "pantera/base/limits.h"
 #include "pantera/meta/artifacts/document_tail.h"
 #include "pantera/registry/mend.h"
@@ -50,12 +48,8 @@ struct load {
     char *path;               /* NULL: staged bytes */
     int64_t copy_of;          /* the proxy's id, if this is a proxy's copy; or 0 */
     bool open, want_fd, keep; /* keep: the bytes become the caller's */
-    bool hidden;              /* an index: its digest is compared, so that damage does not spread */
-    bool verify_fd;           /* the same for a descriptor */
+    bool hidden;              /* an index, or a file that its digest names */
     bool tells_lost;          /* a lost object gives DIGEST_MISMATCH */
-    bool verified;
-    bool from_file; /* the store gave a descriptor, which may be a cached copy */
-    bool doubted;   /* a cached copy was wrong, and this is the second reading */
     struct digest_values digests;
     int64_t size;
     struct buf data;
@@ -65,7 +59,7 @@ struct load {
     int fd; /* the unlinked file, the object's file, or -1 */
     const void *piece;
     size_t piece_size;
-    enum err write_err, merge_err;
+    enum err write_err;
     struct work work;
     enum err err;
     struct why why;
@@ -87,16 +81,10 @@ static void load_give(struct load *l, enum err e, const struct why *why)
     l->done(e, why, data, size, &l->digests, l->arg);
 }
 
-static void verify_file(struct load *l);
-
 static void load_end(struct load *l, enum err e, const struct why *why)
 {
     struct why text = why ? *why : (struct why){ "" };
 
-    if (!e && l->verify_fd && !l->verified && l->hidden) {
-        verify_file(l);
-        return;
-    }
     if (l->open)
         blob_get_close(&l->get);
     if (l->store)
@@ -131,21 +119,11 @@ static void load_end_later(struct load *l, enum err e)
 
 /* --- on the pool, because the disk may block --- */
 
-static void digest_compare(struct work *work)
+static void merge_tail(struct work *work)
 {
     struct load *l = container_of(work, struct load, work);
-    struct digest_values got;
-    struct input in;
 
-    if (!l->hidden)
-        return;
-    input_init(&in, l->want_fd ? NULL : l->data.data, l->fd, l->want_fd ? (size_t)l->size : l->data.length);
-    input_digest(&in, in.size, DIGEST_SHA256, &got);
-    l->err = input_end(&in, OK, &l->why);
-    if (l->err == OK && memcmp(got.sha256, l->digests.sha256, sizeof got.sha256) != 0)
-        l->err = fail(&l->why, ERR_NOT_FOUND, "its content does not match its digest");
-    if (l->err == OK)
-        l->merge_err = tail_merge(l->type, &l->data, &l->tail, &l->why);
+    l->err = tail_merge(l->type, &l->data, &l->tail, &l->why);
 }
 
 static void read_file(struct work *work)
@@ -166,53 +144,18 @@ static void read_file(struct work *work)
         got += n;
     }
     buf_advance(&l->data, (size_t)l->size);
-    digest_compare(work);
-}
-
-static enum err load_judge(struct load *l, enum err e, const struct why *why, struct why *ret);
-
-static void load_open(struct load *l);
-
-static void load_again(struct load *l)
-{
-    if (l->open)
-        blob_get_close(&l->get);
-    if (l->fd >= 0)
-        close(l->fd);
-    l->fd = -1;
-    l->err = OK;
-    l->open = l->verified = l->from_file = false;
-    l->doubted = true;
-    buf_clear(&l->data);
-    load_open(l);
+    merge_tail(work);
 }
 
 static void on_read(struct work *work)
 {
     struct load *l = container_of(work, struct load, work);
-    struct why text;
 
-    if (!l->want_fd && l->fd >= 0) {
+    if (l->fd >= 0) {
         close(l->fd);
         l->fd = -1;
     }
-    /* Only the store's own bytes can show that an object is damaged. */
-    bool bad_copy = l->err && (!l->store || (l->from_file && blob_doubt_copy(l->store->blobs, l->key)));
-    if (bad_copy && l->store && !l->doubted) {
-        load_again(l);
-        return;
-    }
-    if (bad_copy)
-        l->err = fail(&l->why, ERR_UNAVAILABLE, "this node cannot read its cache; try again");
-    else if (l->err == ERR_NOT_FOUND)
-        object_note_damaged(l->key);
-    load_end(l, load_judge(l, l->err ? l->err : l->merge_err, &l->why, &text), &text);
-}
-
-static void verify_file(struct load *l)
-{
-    l->verified = true;
-    work_submit(&l->work, &l->worker->loop, digest_compare, on_read);
+    load_end(l, l->err, &l->why);
 }
 
 static void write_piece(struct work *work)
@@ -252,7 +195,6 @@ static void on_file(struct blob_get *get, int fd, void *arg)
     (void)get;
     if (l->fd >= 0)
         close(l->fd); /* the copy is not needed */
-    l->from_file = true;
     l->fd = dup(fd);
     if (l->fd < 0)
         load_end(l, ERR_UNAVAILABLE, &(struct why){ "too many open files" });
@@ -299,13 +241,13 @@ static void on_end(struct blob_get *get, enum err e, const struct why *why, void
 
     (void)get;
     if (e == ERR_DIGEST_MISMATCH && (l->hidden || l->copy_of || l->tells_lost)) {
-        object_note_damaged(l->key);
         e = ERR_NOT_FOUND;
     } else if (e == ERR_DIGEST_MISMATCH) {
-        e = ERR_IO;
+        load_end(l, object_damaged(l->path, l->store->name, &text), &text);
+        return;
     }
-    if (!e && l->hidden && !l->want_fd)
-        work_submit(&l->work, &l->worker->loop, digest_compare, on_read);
+    if (!e && l->tail.length)
+        work_submit(&l->work, &l->worker->loop, merge_tail, on_read);
     else
         load_end(l, load_judge(l, e, why, &text), &text);
 }
@@ -322,34 +264,25 @@ static int nameless(const struct worker *w)
     return fd;
 }
 
-/* Returns -1 for a file of the wrong size. It may be a parked object that is being moved to its folder. */
-static int whole_file_open(const struct load *l)
-{
-    struct stat st;
-    int fd = blob_open_now(l->store->blobs, l->key);
-
-    if (fd < 0 || (fstat(fd, &st) == 0 && st.st_size == l->size))
-        return fd;
-    close(fd);
-    return -1;
-}
-
 static void load_open(struct load *l)
 {
     static const struct blob_sink sink = { on_file, on_data, on_end };
+    /* An index in memory becomes part of the next one, so its damage would spread. */
+    static const struct blob_sink index_sink = { on_file, on_data, on_end, .verifies_always = true };
+    struct timespec changed;
     struct why why;
     enum err e = OK;
 
-    if (l->want_fd && (l->fd = whole_file_open(l)) >= 0) {
-        l->from_file = true;
+    if (l->want_fd &&
+        (l->fd = blob_open_now(l->store->blobs, l->key, l->size, l->digests.sha256, &changed)) >= 0) {
         load_end_later(l, OK);
         return;
     }
-    if (l->want_fd && (l->fd = nameless(l->worker)) < 0)
+    if (l->want_fd && blob_is_bucket(l->store->blobs) && (l->fd = nameless(l->worker)) < 0)
         e = fail(&l->why, ERR_NO_SPACE, "cannot create a temporary copy of the file to inspect it");
     if (!e) {
         e = blob_get_by_digest(l->store->blobs, &l->get, l->key, l->digests.sha256, l->size, 0, l->size,
-                               &sink, l, &l->why);
+                               l->hidden && !l->want_fd ? &index_sink : &sink, l, &l->why);
         e = load_judge(l, e, &l->why, &why);
         l->why = why;
     }
@@ -425,7 +358,7 @@ static void load_path(struct load *l, const struct repo *repo, const char *path,
         check(l->path != NULL);
         l->copy_of = repository_kind(repo) == REPO_PROXY ? repo->id : 0;
         l->size = row.size;
-        l->hidden = row.hidden && l->fd < 0; /* An unstored copy has just been digested. */
+        l->hidden = row.hidden;
         l->digests = row.digests;
         load_begin(l, row.store, row.key, limit);
     }
@@ -457,16 +390,6 @@ void registry_fd(struct worker *w, const struct repo *repo, const char *path, in
     struct load *l = load_new(w, arg);
 
     l->want_fd = true;
-    l->done_fd = done;
-    load_path(l, repo, path, limit);
-}
-
-void registry_fd_verified(struct worker *w, const struct repo *repo, const char *path, int64_t limit,
-                          registry_fd_cb *done, void *arg)
-{
-    struct load *l = load_new(w, arg);
-
-    l->verify_fd = l->want_fd = true;
     l->done_fd = done;
     load_path(l, repo, path, limit);
 }

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "pantera/base/log.h"
-#include "pantera/registry/mend.h"
+#include "pantera/registry/ledger.h"
 #include "src/registry/internal.h"
 #include "src/registry/proxy/unstored.h"
 
@@ -37,6 +37,14 @@ enum err object_lost(const char *path, const char *store, const char *key, const
                 "the content of '%.180s' is missing from storage '%.60s'; upload the file again, or ask an "
                 "administrator to run 'pantera check --repair'",
                 path ? path : key, store);
+}
+
+enum err object_damaged(const char *path, const char *store, struct why *why)
+{
+    return fail(why, ERR_IO,
+                "the content of '%.100s' is damaged in storage '%.60s'; upload the file again, or ask an "
+                "administrator to run 'pantera check --repair'",
+                path ? path : "the upload", store);
 }
 
 /* --- copies of proxies --- */
@@ -105,7 +113,7 @@ static void on_held(struct blob_check *check, enum err e, const struct why *why)
 
     if (e == ERR_NOT_FOUND)
         e = object_lost(h->path, h->store->name, check->key, why, &text);
-    else if (e == OK && object_is_damaged(h->worker, check->key))
+    else if (e == OK && object_is_bad(h->worker, check->key))
         e = fail(&text, ERR_NOT_FOUND, "the content of '%.200s' is damaged; upload the file again", h->path);
     held_end(h, e, &text);
 }

@@ -8,6 +8,7 @@
 #include "pantera/base/text.h"
 #include "pantera/http/agent.h"
 #include "pantera/meta/repositories/settings.h"
+#include "pantera/registry/ledger.h"
 
 /* A client repeats its conditions at the bucket, where the object has another ETag and date. A browser would
  * save the file under the object's random name. */
@@ -51,7 +52,7 @@ bool redirect_is_wanted(struct http_request *req, const struct repo *repo, const
         blob_redirect_seconds(store->blobs, entry->row.size) && !blob_is_down(store->blobs, BLOB_READ);
     store_unref(r, store);
     return store_redirects && !type_avoids_redirects(repo->type) && request_can_follow(req) &&
-           is_plain_content(entry);
+           is_plain_content(entry) && !object_is_bad(r->worker, entry->row.key);
 }
 
 bool redirect_reply(struct http_request *req, struct blob_store *store, const struct artifact_row *row)

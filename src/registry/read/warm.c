@@ -24,9 +24,13 @@
 #include "src/registry/proxy/unstored.h"
 #include "src/registry/read/warm_record.h"
 
-enum { DESCRIPTORS_MAX = 1024 };
+enum {
+    DESCRIPTORS_MAX = 1024,
+    OPEN_MS_MAX = 60 * 1000, /* Then the store decides again whether the file needs to be verified. */
+};
 
 struct warm {
+    const uv_loop_t *loop;
     struct cache files;
     struct arena scratch;
     unsigned opens; /* counts the opened files; an entry's open_number is the count at its last opening */
@@ -86,12 +90,12 @@ bool entry_is_current(const struct warm_entry *e)
 /* --- descriptors --- */
 
 /* A descriptor of a deleted or changed file must not hide that the object or its cached copy is lost. */
-static bool is_intact(const struct warm_entry *e)
+static bool is_intact(const struct warm *w, const struct warm_entry *e)
 {
     struct stat st;
 
-    return fstat(e->fd, &st) == 0 && st.st_nlink > 0 && st.st_size == e->row.size &&
-           st.st_mtim.tv_sec == e->file_modified.tv_sec && st.st_mtim.tv_nsec == e->file_modified.tv_nsec;
+    return uv_now(w->loop) - e->opened_ms < OPEN_MS_MAX && fstat(e->fd, &st) == 0 && st.st_nlink > 0 &&
+           st.st_size == e->row.size && memcmp(&st.st_ctim, &e->file_changed, sizeof st.st_ctim) == 0;
 }
 
 static void ring_clear(struct warm *w, unsigned place)
@@ -120,17 +124,14 @@ void entry_open(struct registry *r, struct warm_entry *e)
 {
     struct warm *w = r->warm;
     struct store *s;
-    struct stat st;
 
     if (e->fd >= 0 || e->row.size == 0 || store_ref(r, e->row.store, &s, NULL) != OK)
         return;
-    e->fd = blob_open_now(s->blobs, e->row.key);
+    e->fd = blob_open_now(s->blobs, e->row.key, e->row.size, e->row.digests.sha256, &e->file_changed);
     store_unref(r, s);
-    if (e->fd < 0 || fstat(e->fd, &st) != 0 || st.st_size != e->row.size) {
-        entry_close(e); /* blob_get_open fetches the object, or reports the damage */
+    if (e->fd < 0) /* blob_get_by_digest fetches or verifies the object, or reports the damage */
         return;
-    }
-    e->file_modified = st.st_mtim;
+    e->opened_ms = uv_now(w->loop);
     bool is_popular = e->open_number && w->opens - e->open_number < w->ring_size;
     e->open_number = ++w->opens;
     if (!is_popular)
@@ -206,7 +207,7 @@ static struct warm_entry *entry_find(struct registry *r, struct cache_key key)
         return NULL;
     struct warm_entry *e = container_of(cached, struct warm_entry, cached);
     bool is_checked = e->fd < 0 || (r->read_depth && e->read_number == r->read_number);
-    if (!entry_is_current(e) || !(is_checked || is_intact(e))) {
+    if (!entry_is_current(e) || !(is_checked || is_intact(r->warm, e))) {
         cache_remove(&r->warm->files, cached);
         return NULL;
     }
@@ -251,7 +252,7 @@ enum err entry_get(struct registry *r, int64_t repo_id, const char *path, struct
 
 /* --- the cache --- */
 
-struct warm *warm_new(unsigned descriptors)
+struct warm *warm_new(const uv_loop_t *loop, unsigned descriptors)
 {
     unsigned ring_size = (unsigned)cache_limit(DESCRIPTORS_MAX);
 
@@ -259,6 +260,7 @@ struct warm *warm_new(unsigned descriptors)
         ring_size = descriptors;
     struct warm *w = calloc(1, sizeof *w + ring_size * sizeof(struct warm_entry *));
     check(w != NULL);
+    w->loop = loop;
     w->ring_size = ring_size;
     arena_init(&w->scratch);
     cache_open(&w->files, CACHE_HOT_FILES, on_dropped);
@@ -269,7 +271,7 @@ void warm_sweep(struct warm *w)
 {
     unstored_sweep();
     for (unsigned i = 0; i < w->ring_size; i++)
-        if (w->ring[i] && !(entry_is_current(w->ring[i]) && is_intact(w->ring[i])))
+        if (w->ring[i] && !(entry_is_current(w->ring[i]) && is_intact(w, w->ring[i])))
             ring_clear(w, i);
 }
 

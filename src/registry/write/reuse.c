@@ -7,7 +7,7 @@
 
 #include "pantera/meta/time.h"
 #include "pantera/registry/download_recorder.h"
-#include "pantera/registry/mend.h"
+#include "pantera/registry/ledger.h"
 #include "pantera/registry/parts.h"
 #include "pantera/worker.h"
 #include "pantera/registry/task.h"
@@ -39,7 +39,7 @@ bool registry_is_damaged(struct http_request *req, const struct repo *repo, cons
     struct artifact_row row;
 
     return artifact_get(worker_of(req)->reader, &req->arena, repo->id, path, &row) == OK &&
-           object_is_damaged(worker_of(req), row.key);
+           object_is_bad(worker_of(req), row.key);
 }
 
 enum reuse_kind {

@@ -22,7 +22,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/blob.h"
 #include "pantera/meta/repositories/settings.h"
-#include "pantera/registry/mend.h"
+#include "pantera/registry/ledger.h"
 #include "src/registry/internal.h"
 #include "src/registry/space/space.h"
 #include "src/registry/write/staging.h"
@@ -182,7 +182,7 @@ static void on_twin(struct blob_check *twin, enum err e, const struct why *why)
     struct why text;
 
     s->checking = false;
-    if (e || object_is_damaged(s->worker, twin->key)) {
+    if (e || object_is_bad(s->worker, twin->key)) {
         if (e == ERR_NOT_FOUND)
             object_lost(NULL, s->store_name, twin->key, why, &text);
         memcpy(s->missing, twin->key, KEY_SIZE);
@@ -195,7 +195,7 @@ static void on_twin(struct blob_check *twin, enum err e, const struct why *why)
         stage_tell(s);
 }
 
-/* The older object with the same bytes may have been deleted from the store. */
+/* The older object with the same bytes may be missing or damaged. */
 static void twin_check(struct stage *s)
 {
     const char *key;
@@ -207,7 +207,7 @@ static void twin_check(struct stage *s)
         strlen(key) < KEY_SIZE &&
         (s->store || store_ref(s->worker->registry, s->store_name, &s->store, NULL) == OK)) {
         s->checking = s->has_twin = true;
-        blob_check(s->store->blobs, &s->twin, key, size, on_twin, s);
+        blob_check_content(s->store->blobs, &s->twin, key, size, s->blob.digests.sha256, on_twin, s);
     }
     arena_release(&a);
 }

@@ -111,8 +111,4 @@ void undo_check(struct worker *w, const json_t *args, commit_cb *done, void *arg
 void registry_load_keep(struct worker *w, const struct repo *repo, const char *path, size_t limit,
                         registry_load_cb *done, void *arg);
 
-/* As registry_fd, but compares the digest of an index, as registry_load does. */
-void registry_fd_verified(struct worker *w, const struct repo *repo, const char *path, int64_t limit,
-                          registry_fd_cb *done, void *arg);
-
 #endif

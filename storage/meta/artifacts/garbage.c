@@ -8,6 +8,7 @@ void garbage_add(struct txn *t, const char *key, const char *store)
 {
     check(!sql_do(t, "INSERT INTO garbage (key, store, since_ms) VALUES (?, ?, ?)", "ssi", key, store,
                   txn_now(t)));
+    object_notes_delete(t, key);
 }
 
 enum err op_garbage_hold(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)

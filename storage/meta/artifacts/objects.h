@@ -8,6 +8,7 @@
 
 /* Marks an object for deletion. The caller has removed its key from `upload` or `blob`. */
 void garbage_add(struct txn *t, const char *key, const char *store);
+void object_notes_delete(struct txn *t, const char *key);
 /* Drops one reference. With the last one, the blob's object becomes garbage. */
 void blob_unref(struct txn *t, int64_t blob_id);
 /* `key` holds the same bytes as the blob's object. The blob takes `key` if its object is `missing`;

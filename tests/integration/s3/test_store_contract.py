@@ -70,6 +70,20 @@ def test_files_of_every_size_come_back_whole_and_in_ranges(admin, repo):
         assert (part.status, part.body) == (206, data[first : last + 1])
 
 
+def test_a_damaged_object_is_never_sent_and_the_same_upload_replaces_it(admin, repo, store):
+    name, data = repo(), os.urandom(100_000)
+    admin.put(f"/{name}/a", data)
+    wrong = data[:-1] + bytes([data[-1] ^ 1])
+    (key,) = blobs(store, name)
+    store.server.replace(key, wrong)
+    admin.put(f"/{name}/b", data)  # Nothing has found the damage yet.
+    assert admin.get(f"/{name}/a").body == data
+    for key in blobs(store, name):
+        store.server.replace(key, wrong)
+    assert admin.repo("GET", f"/{name}/b", headers={"Range": "bytes=-1"}).status == 500
+    admin.get(f"/{name}/a", 500)
+
+
 def test_an_upload_needs_no_length(admin, repo):
     name, pieces = repo(), [os.urandom(MIB) for _ in range(6)]
     admin.put(f"/{name}/streamed", iter(pieces))

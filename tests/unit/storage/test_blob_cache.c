@@ -61,7 +61,7 @@ static void fill(struct fx *f, const char *key, size_t size)
     memset(data, key[strlen(key) - 1], sizeof data);
     cache_fill_write(c, data, size / 2);
     cache_fill_write(c, data, size - size / 2);
-    cache_fill_commit(c);
+    cache_fill_commit(c, FILL_VERIFIED);
 }
 
 static bool has(struct fx *f, const char *key, size_t size)
@@ -145,7 +145,7 @@ static void cache_keeps_only_whole_objects(void **state)
         if (i == 2)
             cache_fill_discard(c);
         else
-            cache_fill_commit(c);
+            cache_fill_commit(c, FILL_VERIFIED);
         fault_clear();
         assert_int_equal(blob_cache_get(f->cache, "blobs/aa/1"), -1);
         assert_int_equal(blob_cache_bytes(f->cache), 0);
@@ -163,28 +163,10 @@ static void cache_bound_covers_fills(void **state)
     cache_fill_write(one, data, 600);
     cache_fill_write(two, data, 600);
     assert_int_equal(blob_cache_bytes(f->cache), 600);
-    cache_fill_commit(one);
-    cache_fill_commit(two);
+    cache_fill_commit(one, FILL_VERIFIED);
+    cache_fill_commit(two, FILL_VERIFIED);
     assert_true(blob_cache_get(f->cache, "blobs/aa/2") == -1);
     assert_int_equal(blob_cache_bytes(f->cache), 600);
-}
-
-/* Compares the copy with 400 times `letter`. */
-static void compare(struct fx *f, const char *key, char letter)
-{
-    struct cache_comparison *first, *second;
-    unsigned char data[400], digest[32];
-    memset(data, letter, sizeof data);
-    sha256(data, sizeof data, digest);
-    assert_true(blob_cache_undecided(f->cache, key, digest, &first));
-    cache_comparison_free(first); /* given up: the next reader begins again */
-    assert_true(blob_cache_undecided(f->cache, key, digest, &first));
-    assert_true(blob_cache_undecided(f->cache, key, digest, &second));
-    assert_null(second);
-    assert_false(has(f, key, 400));
-    assert_false(cache_comparison_step(first));
-    cache_comparison_free(first);
-    assert_false(blob_cache_undecided(f->cache, key, digest, &first));
 }
 
 /* A restart finds what is there, oldest use first, and removes what a crash left half-written. */
@@ -209,13 +191,8 @@ static void cache_scan_restores_and_cleans(void **state)
     assert_int_equal(blob_cache_bytes(f->cache), 800);
     assert_int_equal(files_in(f->folder, "tmp"), 0);
     fill(f, "blobs/aa/3", 400);
-    compare(f, "blobs/aa/1", '1');
     assert_true(has(f, "blobs/aa/1", 400));
     assert_int_equal(files_in(f->folder, "blobs_aa_2"), 0); /* its last use was the oldest */
-    blob_cache_doubt(f->cache, "blobs/aa/3");
-    compare(f, "blobs/aa/3", 'x');
-    assert_int_equal(files_in(f->folder, "blobs_aa_3"), 0);
-    fill(f, "blobs/aa/3", 400);
     /* with a smaller bound, the scan evicts */
     blob_cache_close(f->cache);
     f->cache = blob_cache_open(f->folder, 500);
@@ -245,7 +222,7 @@ static void *hammer(void *arg)
         struct cache_fill *c = fd < 0 ? blob_cache_fill(f->cache, key, 100) : NULL;
         if (c) {
             cache_fill_write(c, data, 100);
-            cache_fill_commit(c);
+            cache_fill_commit(c, FILL_VERIFIED);
         }
         if (i % 50 == 0)
             blob_cache_drop(f->cache, key);

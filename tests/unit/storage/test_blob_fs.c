@@ -362,7 +362,8 @@ static void blob_get_reports_what_is_missing(void **state)
     /* Nothing was ever stored: perhaps the folder's volume is not mounted. */
     assert_int_equal(blob_get_open(f->store, &g, "blobs/aa/none", 3, 0, 3, &sink, f, &f->why),
                      ERR_STORE_DOWN);
-    assert_int_equal(blob_open_now(f->store, "blobs/aa/none"), -1);
+    assert_int_equal(
+        blob_open_now(f->store, "blobs/aa/none", 3, (unsigned char[32]){ 0 }, &(struct timespec){ 0 }), -1);
     assert_int_equal(blob_get_open(f->store, &g, "../etc/passwd", 3, 0, 3, &sink, f, &f->why),
                      ERR_BAD_REQUEST);
     assert_int_equal(blob_get_open(f->store, &g, "a", 3, 2, 2, &sink, f, &f->why), ERR_RANGE);
@@ -397,14 +398,15 @@ static void blob_delete_removes_and_forgives(void **state)
     assert_int_equal(blob_put_begin(f->store, &p, "blobs/aa/x", -1, DIGEST_SHA256, &f->why), OK);
     assert_int_equal(fx_write(f, &p, "four", 4), OK);
     assert_int_equal(fx_finish(f, &p), OK);
-    int fd = blob_open_now(f->store, "blobs/aa/x");
+    int fd = blob_open_now(f->store, "blobs/aa/x", 4, p.digests.sha256, &(struct timespec){ 0 });
     assert_true(fd >= 0);
     for (int i = 0; i < 2; i++) {
         f->done = false;
         assert_int_equal(blob_delete(f->store, &d, "blobs/aa/x", on_delete, &f->why), OK);
         loop_run_until(&f->loop, &f->done);
         assert_int_equal(f->err, OK);
-        assert_int_equal(blob_open_now(f->store, "blobs/aa/x"), -1);
+        assert_int_equal(blob_open_now(f->store, "blobs/aa/x", 4, p.digests.sha256, &(struct timespec){ 0 }),
+                         -1);
     }
     char back[8];
     assert_int_equal(read(fd, back, 8), 4); /* an open descriptor stays good */

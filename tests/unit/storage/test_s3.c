@@ -20,6 +20,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/blob.h"
+#include "storage/blob/store.h"
 
 /* after ours: cmocka has a macro fail() */
 #include <stdarg.h>
@@ -281,7 +282,7 @@ static void do_delete(struct driver *d, const char *key)
 
 static void do_now(struct driver *d, const char *key)
 {
-    int fd = blob_open_now(d->store, key);
+    int fd = d->store->ops->open_now(d->store, key);
     struct stat st = { .st_size = -1 };
     if (fd >= 0)
         fstat(fd, &st);
