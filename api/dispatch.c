@@ -9,6 +9,7 @@
 #include "api/dialects/stand_in/stand_in.h"
 #include "api/input/input.h"
 #include "api/openapi.h"
+#include "api/operate/superseded.h"
 #include "api/settings.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
@@ -107,6 +108,8 @@ static void entered(struct http_request *req)
         return;
     }
     settings_apply(worker_of(req));
+    if (!route_serves_superseded(req->route) && superseded_reject(req))
+        return;
     if (user)
         auth_as(worker_of(req)->auth, req, user, need, api_guarded, NULL);
     else if (request_reads_configuration(req))

@@ -15,6 +15,7 @@
 #include "pantera/registry/download_recorder.h"
 #include "pantera/base/clock.h"
 #include "pantera/registry.h"
+#include "pantera/registry/owner.h"
 
 enum { LOOK_MS = 5 };
 
@@ -45,7 +46,7 @@ static void leave(void *arg)
 /* Before the first administrator exists, a new cluster would answer the right password with 401. */
 static bool is_current(struct worker *w)
 {
-    if (!cluster_current(w->cluster))
+    if (!cluster_current(w->cluster) || owner_standing(w) == STANDING_UNKNOWN)
         return false;
     w->gate.founded = w->gate.founded || auth_bootstrapped(w->reader);
     return w->gate.founded;

@@ -20,6 +20,12 @@
 enum { LOOK_EVERY_US = 500000 };
 
 static survivor_check_fn *rule_out_survivors;
+static _Atomic bool is_just_recovered;
+
+bool cluster_is_just_recovered(void)
+{
+    return is_just_recovered;
+}
 
 void cluster_set_survivor_check(survivor_check_fn *survivor_check)
 {
@@ -110,6 +116,7 @@ void recover_if_asked(struct cluster *c)
         log_warn("cluster", "the token signing keys were deleted; all users must sign in again");
     }
     c->recoveries++;
+    is_just_recovered = true;
     c->is_restored = false;
     identity_save(c);
     folder_drop(c->options, "replace-keys");

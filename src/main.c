@@ -50,7 +50,7 @@
 #include "src/usage.h"
 
 enum { MOST_WORKERS = 64, LISTENERS = 3, SIGNALS = 3, METRICS_CONNECTIONS = 64 };
-enum { READY_POLL_MS = 10, REFRESH_MS = 10000, SETTLE_MS = 5000 };
+enum { READY_POLL_MS = 10, SUPERSEDED_POLL_MS = 250, REFRESH_MS = 10000, SETTLE_MS = 5000 };
 
 struct program;
 
@@ -320,8 +320,9 @@ static void bootstrap_done(struct worker *w, enum err e, const char *password)
 struct look_task {
     struct task task;
     _Atomic bool busy, bootstrapped;
+    _Atomic enum standing standing;
 };
-static struct look_task look;
+static struct look_task look = { .standing = STANDING_UNKNOWN };
 
 static void on_look(struct task *task) /* runs on worker 0, because it reads the replica */
 {
@@ -339,16 +340,26 @@ static void on_look(struct task *task) /* runs on worker 0, because it reads the
         first_password_check(&l->worker);
         look.bootstrapped = true;
     }
+    if (done) {
+        owner_standing_step(&l->worker);
+        look.standing = owner_standing(&l->worker);
+    }
     look.busy = false;
 }
 
 static void on_ready_poll(uv_timer_t *timer)
 {
     struct program *p = container_of(timer, struct program, ready);
-    if (look.bootstrapped && !p->bootstrapping && cluster_storage_access(p->cluster) == STORAGE_USABLE) {
+    bool serves = look.standing == STANDING_SERVES;
+    if (look.standing == STANDING_SUPERSEDED && uv_timer_get_repeat(timer) == READY_POLL_MS) {
+        /* systemd would end a node that does not start, and the operator needs it for the takeover. */
+        process_notify("READY=1\nSTATUS=superseded; see the log");
+        uv_timer_set_repeat(timer, SUPERSEDED_POLL_MS);
+    }
+    if (serves && !p->bootstrapping && cluster_storage_access(p->cluster) == STORAGE_USABLE) {
         uv_timer_stop(timer);
         announce(p);
-    } else if (!look.bootstrapped && !look.busy && !p->bootstrapping && !p->stopping) {
+    } else if (!serves && !look.busy && !p->bootstrapping && !p->stopping) {
         /* The bootstrap waits for all migrations. A look after each would parse the whole schema again. */
         look.busy = true;
         look.task.run = on_look;
@@ -706,6 +717,7 @@ static int run_server(const char *config_file, bool recover, bool replace_keys, 
         return 0;
     }
     api_init();
+    owner_start_check();
     e = start_workers(&p, &why);
     if (e)
         start_abandon(e, &why);

@@ -10,6 +10,8 @@
 #include "pantera/meta/job.h"
 #include "pantera/meta/repositories/usage.h"
 #include "pantera/meta/upgrade.h"
+#include "pantera/registry/identity.h"
+#include "pantera/registry/owner.h"
 
 static void answered(struct http_request *req, json_t *result)
 {
@@ -52,6 +54,8 @@ static void status_answered(struct http_request *req, json_t *result)
                 member, "disk",
                 json_pack("{s:I, s:I}", "free", (json_int_t)free_bytes, "size", (json_int_t)size_bytes));
     rewrite_describe(req, json_object_get(status, "upgrade"));
+    if (owner_standing(worker_of(req)) == STANDING_SUPERSEDED)
+        json_object_set_new(status, "superseded", json_string(SUPERSEDED_TEXT));
     reply_done(req, 200, status);
 }
 
@@ -75,11 +79,18 @@ static json_t *addition_of(const json_t *body)
 void cluster_members_post(struct http_request *req)
 {
     struct endpoint endpoint;
-    if (endpoint_parse(json_get_text(req->call->body, "address"), &endpoint))
-        api_propose(req, "cluster.add", addition_of(req->call->body), answered);
-    else
+    const char *unshared = storage_unshared(worker_of(req)->reader, &req->arena);
+
+    if (!endpoint_parse(json_get_text(req->call->body, "address"), &endpoint))
         reply_fail_input(req, "address",
                          "'address' must be host:port; put an IPv6 address in brackets, like [fd00::1]:7070");
+    else if (unshared && !cluster_alone(worker_of(req)->cluster))
+        reply_fail_text(req, ERR_CONFLICT,
+                        "storage '%.60s' keeps files in a folder that only this node has. Move them to a "
+                        "bucket or a shared volume before you add a node (docs/operate/growing.md)",
+                        unshared);
+    else
+        api_propose(req, "cluster.add", addition_of(req->call->body), answered);
 }
 
 void cluster_members_delete(struct http_request *req)

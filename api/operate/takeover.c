@@ -37,9 +37,11 @@ static void deletions_allow(struct http_request *req, json_t *result)
 void takeover_post(struct http_request *req)
 {
     const bool is_copy = false;
+    json_t *order = takeover_order(is_copy);
 
-    api_propose(req, "setting.put", setting_args(req, TAKEOVER_SETTING, takeover_order(is_copy)),
-                deletions_allow);
+    if (cluster_is_superseded(worker_of(req)->reader)) /* The takeover may fail. */
+        json_object_set_new(order, "superseded", json_true());
+    api_propose(req, "setting.put", setting_args(req, TAKEOVER_SETTING, order), deletions_allow);
 }
 
 /* Only ends the hold, without taking over. */

@@ -11,6 +11,7 @@
 #include "api/internal.h"
 #include "api/repositories/repositories.h"
 #include "api/repositories/storage_address.h"
+#include "api/repositories/storage_adoption.h"
 #include "api/repositories/storage_trial.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
@@ -225,9 +226,13 @@ static void test_and_save(struct http_request *req)
 static void on_address_checked(struct http_request *req, int64_t object_count)
 {
     struct put *put = req->context;
+    const char *path = json_string_at(req->call->body, "path");
 
     put->object_count = object_count;
-    test_and_save(req);
+    if (path)
+        storage_folder_adopt(req, put->store, path, test_and_save);
+    else
+        test_and_save(req);
 }
 
 /* Plans and dry runs do not look at the new address. */

@@ -9,6 +9,7 @@
 
 #include "api/dialects/stand_in/stand_in.h"
 #include "api/internal.h"
+#include "api/operate/superseded.h"
 #include "api/repository_port/explain_question.h"
 #include "api/settings.h"
 #include "pantera/auth/component.h"
@@ -16,6 +17,7 @@
 #include "pantera/format.h"
 #include "pantera/meta/setting.h"
 #include "pantera/registry.h"
+#include "pantera/registry/owner.h"
 #include "pantera/registry/document.h"
 
 static bool is_prefix(struct http_request *req, const char *segment, size_t length)
@@ -357,7 +359,12 @@ static const char *unready_status(struct worker *w)
         return "{\"status\":\"not current\"}";
     if (!founded(w))
         return "{\"status\":\"first start\"}";
-    return access == STORAGE_USABLE ? NULL : "{\"status\":\"checking storage\"}";
+    enum standing standing = owner_standing(w);
+    if (standing == STANDING_SUPERSEDED)
+        return "{\"status\":\"superseded\"}";
+    if (standing == STANDING_UNKNOWN || access != STORAGE_USABLE)
+        return "{\"status\":\"checking storage\"}";
+    return NULL;
 }
 
 static void get_ready(struct http_request *req)
@@ -411,7 +418,7 @@ static void entered(struct http_request *req)
     struct component_path *component = arena_alloc(&req->arena, sizeof *component);
     char *path;
     settings_apply(worker_of(req));
-    if (shared_port_serve_console(req) || stand_in_enter(req))
+    if (shared_port_serve_console(req) || superseded_reject(req) || stand_in_enter(req))
         return;
     /* Which repositories accept encoded slashes is only looked up after signing in. */
     enum err e = path_decode(&req->arena, req->target, strlen(req->target), &path, &why);

@@ -55,6 +55,7 @@ struct config {
     enum log_level log_level;
     bool access_log;
     bool core_dumps;
+    bool is_rehearsal;
     bool single_port;             /* `port` also serves the management API and the console */
     bool single_port_is_set;      /* otherwise the data folder decides: process_single_port */
     bool single_port_if_new;      /* PANTERA_NODE_SINGLE_PORT_IF_NEW */

@@ -81,6 +81,11 @@ int cli_backup_allow_deletions(struct cli *cli, int argc, char **argv)
     return code;
 }
 
+int cli_storage_adopt(struct cli *cli, int argc, char **argv)
+{
+    return cli_do(cli, "POST", cli_path(cli, "storages", argv[0], "/adopt"), NULL);
+}
+
 int cli_storage_allow_deletions(struct cli *cli, int argc, char **argv)
 {
     return cli_do(cli, "POST", cli_path(cli, "storages", argv[0], "/allow-deletions"), NULL);

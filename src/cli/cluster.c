@@ -78,6 +78,7 @@ static void print_problems(const json_t *status)
     json_array_foreach (json_object_get(status, "members"), i, member)
         print_member_problems(member);
     cli_print_line(json_string_value(json_object_get(status, "dispute")));
+    cli_print_line(json_string_at(status, "superseded"));
 }
 
 static void print_source(const json_t *status)

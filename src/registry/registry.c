@@ -15,6 +15,7 @@
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/meta/secret.h"
+#include "pantera/registry/identity.h"
 #include "pantera/registry/ledger.h"
 #include "src/registry/index/compose.h"
 #include "src/registry/policy/policy_view.h"
@@ -271,6 +272,26 @@ static enum err store_parked_open(const char *name, const char *key, int *ret_fd
     return parked_open(w->reader, name, key, ret_fd, why);
 }
 
+static void store_identity_read(const char *name, struct blob_identity *ret, void *worker)
+{
+    const struct worker *w = worker;
+
+    storage_identity_get(w->reader, cluster_name(w->cluster), name, ret);
+}
+
+/* A single node that is about to grow keeps its folders until it gets a second member. */
+static bool store_must_be_shared(struct worker *w, const char *name)
+{
+    struct cluster_figures figures;
+    struct blob_identity identity;
+
+    if (cluster_alone(w->cluster))
+        return false;
+    cluster_figures(w->cluster, &figures);
+    store_identity_read(name, &identity, w);
+    return figures.members > 1 || blob_identity_is_blank(&identity);
+}
+
 static enum err store_open(struct worker *w, struct arena *a, const char *name, const char *sealed,
                            bool cached, struct blob_store **ret, struct why *why)
 {
@@ -281,7 +302,7 @@ static enum err store_open(struct worker *w, struct arena *a, const char *name, 
         .cache_dir = w->config->cache_dir,
         .cache_bytes = cached ? w->config->cache_bytes : 0,
         .fails_fast = cached,
-        .clustered = !cluster_alone(w->cluster),
+        .clustered = store_must_be_shared(w, name),
         .config_reload = store_config_reload,
         .reload_arg = w,
         .parked_open = store_parked_open,
@@ -296,6 +317,8 @@ static enum err store_open(struct worker *w, struct arena *a, const char *name, 
         e = secrets_unseal(a, cluster_seal_key(w->cluster), alias_aad(a, name), config, why);
     if (!e && (e = blob_store_open(&o, config, ret, why)))
         log_error("registry", "cannot open storage '%s': %s", name, why_text(why, e));
+    if (!e)
+        blob_identity_require(*ret, store_identity_read, w);
     json_decref(config);
     /* Not BAD_REQUEST: the store's configuration is wrong, not the client's request. */
     return e == ERR_BAD_REQUEST ? ERR_STORE_DOWN : e;

@@ -59,6 +59,7 @@ static enum err fs_open(const struct blob_store_options *o, const json_t *config
     snprintf(label, sizeof label, "store %s", o->name ? o->name : "");
     s->disk = disk_watch(label, root);
     s->refs = 1;
+    pthread_mutex_init(&s->identity.lock, NULL);
     *ret = &s->base;
     return OK;
 }
@@ -68,6 +69,7 @@ void fs_store_unref(struct fs_store *s)
     if (--s->refs > 0)
         return;
     disk_unwatch(s->disk);
+    pthread_mutex_destroy(&s->identity.lock);
     free(s->root);
     free(s);
 }
@@ -113,13 +115,16 @@ static int open_object(struct fs_store *s, const char *key)
     return open(path, O_RDONLY | O_CLOEXEC);
 }
 
-/* Tells a missing file from a folder that is not mounted: the first folder of the key, such as
- * "blobs", must exist. */
+/* Tells a missing file from a folder that is not mounted: the folder must prove its identity, and the
+ * first folder of the key, such as "blobs", must exist. */
 static enum err read_fail(struct fs_store *s, int errno_value, const char *key, struct why *ret)
 {
     char path[PATH_BYTES];
     struct why why;
     enum err e = fs_fail(&why, errno_value, "read", key);
+    fs_identity_refresh(s);
+    if (e == ERR_NOT_FOUND && fs_identity_verify(s, ret) != OK)
+        return ERR_STORE_DOWN;
     snprintf(path, sizeof path, "%s/%.*s", s->root, (int)strcspn(key, "/"), key);
     if (e == ERR_NOT_FOUND && access(path, F_OK) < 0)
         e = fail(&why, ERR_STORE_DOWN, "the storage folder '%.150s' does not exist; is it mounted?", path);
@@ -179,6 +184,8 @@ static void delete_run(struct work *work)
     int e = fault("blob.delete");
     if (!e && unlink(path) < 0 && errno != ENOENT)
         e = errno;
+    if (!e && fs_identity_verify((struct fs_store *)d->store, NULL) != OK)
+        e = ENOMEDIUM; /* The object is still on the real volume. */
     d->impl = (void *)(intptr_t)e;
 }
 
@@ -190,13 +197,14 @@ static void on_deleted(struct work *work)
     enum err e = errno_value ? fs_fail(&why, errno_value, "delete", d->key) : OK;
     if (e == OK)
         blob_health_worked(d->store->health, BLOB_DELETE);
-    else if (!d->optional)
+    else if (!d->optional && errno_value != ENOMEDIUM)
         blob_failed(d->store, BLOB_DELETE, e, why.text);
     d->on_done(d, e, &why);
 }
 
 static enum err fs_delete(struct blob_store *s, struct blob_delete *d, struct why *why)
 {
+    fs_identity_refresh((struct fs_store *)s);
     work_submit(&d->work, s->loop, delete_run, on_deleted);
     return OK;
 }
@@ -215,6 +223,9 @@ static void list_run(struct work *work)
     char path[PATH_BYTES];
     struct dirent *e;
     struct stat st;
+    l->err = fs_identity_verify((struct fs_store *)l->store, &l->why);
+    if (l->err)
+        return;
     snprintf(path, sizeof path, "%s/%s", ((struct fs_store *)l->store)->root, l->folder);
     DIR *dir = opendir(path);
     if (!dir && errno != ENOENT)
@@ -235,13 +246,14 @@ static void on_listed(struct work *work)
 {
     struct blob_list *l = container_of(work, struct blob_list, work);
     struct why why = l->why;
-    if (l->err)
+    if (l->err && l->err != ERR_STORE_DOWN)
         blob_failed(l->store, BLOB_READ, l->err, why.text);
     l->on_done(l, l->err, &why);
 }
 
 static void fs_list(struct blob_store *s, struct blob_list *l)
 {
+    fs_identity_refresh((struct fs_store *)s);
     work_submit(&l->work, s->loop, list_run, on_listed);
 }
 

@@ -1,11 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The `fs` store's own struct: fs.c (open, get, delete), fs_put.c and fs_sync.c share it. */
+/* The `fs` store's own struct: fs.c (open, get, delete), fs_put.c, fs_sync.c and fs_identity.c share
+ * it. */
 #ifndef BLOB_FS_H
 #define BLOB_FS_H
 
+#include <pthread.h>
 #include <stdatomic.h>
 
+#include "pantera/blob/identity.h"
 #include "store.h"
+
+struct fs_identity {
+    blob_identity_fn *read; /* NULL: the store accepts any folder */
+    void *arg;
+    char name[256]; /* the store's, for jobs that outlive its opener */
+    uint64_t valid_until_ms, generation;
+    pthread_mutex_t lock; /* guards `expected` */
+    struct blob_identity expected;
+};
 
 struct fs_store {
     struct blob_store base;
@@ -16,6 +28,7 @@ struct fs_store {
     atomic_bool folder_synced[256];
     struct sync_group *next_group; /* files that wait for a running group; or NULL */
     unsigned running_groups;
+    struct fs_identity identity;
 };
 
 /* A completely written file. `done` runs once, later, on the loop. Borrows `fd` and `key` until then. */
@@ -31,6 +44,12 @@ void fs_sync_alone(struct fs_store *s, struct fs_sync *file); /* for a file that
 void fs_store_unref(struct fs_store *s);
 char *fs_path(const struct fs_store *s, const char *key); /* gives: free() */
 enum err fs_fail(struct why *why, int errno_value, const char *what, const char *key);
+
+int fs_make_folders(const char *path); /* those above `path`; blocks, and returns an errno or 0 */
+
+/* Refresh on the loop, and then verify on any thread. STORE_DOWN has been recorded in the store's health. */
+void fs_identity_refresh(struct fs_store *s);
+enum err fs_identity_verify(struct fs_store *s, struct why *why);
 
 enum err fs_put_begin(struct blob_store *s, struct blob_put *p, const char *key, int64_t expected,
                       unsigned digest_kinds, struct why *why);

@@ -74,8 +74,7 @@ static int make_folder(const char *path)
     return errno;
 }
 
-/* Makes the folders above `path` that are missing. */
-static int make_folders(const char *path)
+int fs_make_folders(const char *path)
 {
     char *copy = strdup(path);
     int e = copy ? 0 : ENOMEM;
@@ -96,7 +95,7 @@ static int open_file(struct fs_put *f)
     int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
     f->fd = open(f->path, flags, 0644);
     if (f->fd < 0 && errno == ENOENT) {
-        e = make_folders(f->path);
+        e = fs_make_folders(f->path);
         if (e)
             return e;
         f->fd = open(f->path, flags, 0644);
@@ -155,6 +154,8 @@ static void put_run(struct work *work)
     struct fs_put *f = container_of(work, struct fs_put, work);
     const char *what = "open";
     f->began_us = clock_mono_us();
+    if (f->fd < 0 && (f->job_err = fs_identity_verify(f->store, &f->job_why)) != OK)
+        return;
     int e = f->fd < 0 ? open_file(f) : 0;
     if (!e) {
         what = "write";
@@ -377,6 +378,7 @@ enum err fs_put_begin(struct blob_store *s, struct blob_put *p, const char *key,
         return fail(why, ERR_UNAVAILABLE, "out of memory during an upload");
     }
     snprintf(f->key, sizeof f->key, "%s", key);
+    fs_identity_refresh(store);
     f->store = store;
     store->refs++;
     f->put = p;

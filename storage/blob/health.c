@@ -26,12 +26,13 @@ enum {
     RELAPSE_WITHIN_MS = 60000,
     RELAPSE_RECOVERY_MS = 20000, /* so that a bucket that comes and goes does not make the node flap */
     PROBE_VALID_MS = 10000,
+    IDENTITY_LIFETIME_MS = 10000,
     FAILURE_LIFETIME_MS = 120000, /* shorter than the wait of the alert, so one failure pages nobody */
     STREAK_GAP_MS = 60000, /* Attempts that are further apart say nothing about the time between them. */
 };
 
 /* A full bucket may still accept small objects, so no success ends a failure of ACTIVITY_SPACE. */
-enum activity { ACTIVITY_PROBE, ACTIVITY_SPACE, ACTIVITY_REQUESTS /* + enum blob_op */ };
+enum activity { ACTIVITY_IDENTITY, ACTIVITY_PROBE, ACTIVITY_SPACE, ACTIVITY_REQUESTS /* + enum blob_op */ };
 
 struct streak {
     enum blob_verdict outcome;
@@ -158,6 +159,21 @@ uint64_t blob_unavailable_ms(struct blob_health *h, enum blob_op op)
     uint64_t longest_ms = max_ms(streak_unavailable_ms(&h->requests[op], worked_ms), unreadable_ms);
     pthread_mutex_unlock(&lock);
     return longest_ms;
+}
+
+/* --- the identity of a folder --- */
+
+void blob_health_identified(struct blob_health *h, const char *problem)
+{
+    struct failure report = { .activity = ACTIVITY_IDENTITY,
+                              .reason = FAILURE_UNAVAILABLE,
+                              .message = problem,
+                              .lifetime_ms = IDENTITY_LIFETIME_MS };
+
+    if (problem)
+        activity_failed(h, &report);
+    else
+        activity_worked(h, ACTIVITY_IDENTITY);
 }
 
 /* --- probes --- */

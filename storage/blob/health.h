@@ -25,6 +25,10 @@ void blob_health_worked(struct blob_health *h, enum blob_op op);
 /* Returns for how long the store has been seen to be unavailable for such requests, or 0. */
 uint64_t blob_unavailable_ms(struct blob_health *h, enum blob_op op);
 
+/* --- the identity of a folder --- */
+
+void blob_health_identified(struct blob_health *h, const char *problem); /* NULL: the folder has passed */
+
 /* --- probes --- */
 
 void blob_probes_begin(struct blob_health *h);

@@ -84,6 +84,15 @@ def _(s):
     s.expect(404, "POST", f"/storages/{s.name('storage')}/allow-deletions")
 
 
+@case("POST /storages/:name/adopt", "204 for a folder that has its data; 404 for an unknown storage")
+def _(s):
+    name = s.name("storage")
+    s.expect(404, "POST", f"/storages/{name}/adopt")
+    s.expect(200, "PUT", f"/storages/{name}", {"type": "fs", "path": f"/nonexistent/{name}", "shared": True})
+    s.expect(204, "POST", f"/storages/{name}/adopt", shape="")
+    s.expect(200, "DELETE", f"/storages/{name}")
+
+
 @case("DELETE /restore/hold", "204, also if nothing is held")
 def _(s):
     s.expect(204, "DELETE", "/restore/hold", shape="")

@@ -33,16 +33,23 @@ def wait_renewals(markers, count=6):
     wait_until(f"{count} new markers", are_enough, 60, 0.1)
 
 
-def clone_of(node, make_node):
+def clone_of(node, make_node, is_rehearsal=True):
     """A node on a snapshot of the running node's volume, not started yet."""
     clone = make_node({key: node.config[key] for key in node.config.keys() & {*EAGER, "storage", "backup"}},
                       start=False)
+    clone.config["rehearsal"] = is_rehearsal
     node.pause()
     try:
         shutil.copytree(node.data, clone.data)
     finally:
         node.resume()
     return clone
+
+
+def start_superseded(node):
+    node.start(wait=False)
+    wait_until("the node is superseded", lambda: b"this node is superseded" in node.log(node.log_at), 60)
+    return node
 
 
 def give_time_for_harm():

@@ -10,4 +10,7 @@ typedef enum err survivor_check_fn(const char *data_dir, const char *cluster_id,
 /* Call it before cluster_start or cluster_recover. */
 void cluster_set_survivor_check(survivor_check_fn *survivor_check);
 
+/* True if this process has carried out a recovery at its start. */
+bool cluster_is_just_recovered(void);
+
 #endif

@@ -6,6 +6,7 @@
 #ifndef PANTERA_REGISTRY_OWNER_H
 #define PANTERA_REGISTRY_OWNER_H
 
+#include "pantera/blob/identity.h"
 #include "pantera/meta/repositories/storage_claim.h"
 #include "pantera/worker.h"
 
@@ -21,6 +22,22 @@ bool owner_idle(void); /* no request to a storage is under way */
  * cluster still renews its markers. Only one call may run at a time. */
 MUST_USE enum err owner_rule_out_survivors(const char *data_dir, const char *cluster_id, struct why *why);
 
+/* --- the check at a node's start (standing.c) --- */
+
+enum standing {
+    STANDING_SERVES,
+    STANDING_UNKNOWN,   /* for a moment after the start; requests must wait */
+    STANDING_SUPERSEDED /* A storage shows a later history, so only operators get responses. */
+};
+void owner_start_check(void); /* call it before the node accepts requests */
+/* Begins the listings that are due. Call it on the loop of the periodic work, while the node is current. */
+void owner_standing_step(struct worker *w);
+enum standing owner_standing(const struct worker *w);
+#define SUPERSEDED_TEXT                                                                                      \
+    "this node is superseded: its storage shows that another copy of the cluster has newer data, so it "     \
+    "serves nothing. To continue with this node's older data, run `pantera backup take-over`. For a "        \
+    "rehearsal, start it with PANTERA_REHEARSAL=true"
+
 /* --- markers --- */
 
 /* A marker is an empty object, whose name is a file format:
@@ -29,8 +46,7 @@ MUST_USE enum err owner_rule_out_survivors(const char *data_dir, const char *clu
  *
  * Numbers are hexadecimal, with fixed widths. KIND is 1 if the writer is a copy. Otherwise it is 0 if the
  * writer is set to ship its log to this storage, and 2 if not. */
-#define MARKER_FOLDER "owners"
-enum { CLAIM_ID_SIZE = 12, MARKER_INTERVAL_MAX_S = 5 };
+enum { MARKER_INTERVAL_MAX_S = 5 };
 struct marker {
     int64_t time_ms;           /* also later than every marker of the claim that the writer has seen */
     char claim[CLAIM_ID_SIZE]; /* equal in all clusters that know the same objects */

@@ -17,6 +17,7 @@ periodic_fn garbage_grace_measure, garbage_collect;
 
 /* --- owner/renewal.c --- */
 periodic_fn markers_renew;
+periodic_fn folders_verify;
 
 /* --- proxy/absences.c --- */
 periodic_fn absences_store;

@@ -38,6 +38,8 @@ static void cluster_evaluate(struct status_run *run)
     const json_t *cluster = status_get(run, "/cluster"), *member, *obstacle;
     size_t i;
 
+    if (json_string_at(cluster, "superseded"))
+        status_note(run, STATUS_FAILING, "%s", json_get_text(cluster, "superseded"));
     json_array_foreach (json_object_get(cluster, "members"), i, member) {
         json_int_t id = json_integer_value(json_object_get(member, "id"));
         if (json_is_false(json_object_get(member, "reachable")))

@@ -21,6 +21,7 @@
 #include "pantera/meta/backup.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/secret.h"
+#include "pantera/registry/identity.h"
 
 /* --- places --- */
 
@@ -293,6 +294,24 @@ enum err storage_map_make(struct storage_map *m, struct why *why)
         if (m->storages[i].destination->is_inherited)
             job_warn(m->job, "storage '%s' still uses the original cluster's address and key", names[i]);
     return e;
+}
+
+enum err storage_map_adopt(const struct storage_map *m, struct why *why)
+{
+    for (const struct mapped_storage *s = m->storages; s < m->storages + m->count; s++) {
+        const char *path = json_string_at(s->destination->config, "path");
+        struct blob_identity identity;
+        struct storage_claim claim;
+        if (!path || s->destination->is_inherited ||
+            !storage_claim_get(m->metadata, s->inherited.name, CLAIM_ARTIFACTS, &claim))
+            continue;
+        storage_identity_get(m->metadata, m->backup->cluster, s->inherited.name, &identity);
+        identity.has_marker = *claim.marker; /* also of a dormant claim, which a takeover will revive */
+        enum err e = folder_adopt(path, &identity, why);
+        if (e != OK && s->is_used)
+            return storage_place_fail(s->destination, e, why);
+    }
+    return OK;
 }
 
 json_t *storage_map_changes(const struct storage_map *m)

@@ -47,6 +47,8 @@ struct storage_map {
 /* Only reads. Release the map also after an error. */
 enum err storage_map_make(struct storage_map *m, struct why *why);
 void storage_map_release(struct storage_map *m);
+/* Lets the new cluster's folders pass as the restored locations, even if they have got no objects. */
+enum err storage_map_adopt(const struct storage_map *m, struct why *why);
 /* Maps the name of each storage whose definition changes to the new one. The object is the job's. */
 json_t *storage_map_changes(const struct storage_map *m);
 /* Sets p->store, and makes sure that the storage answers. May be repeated. */

@@ -19,10 +19,12 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
+#include "pantera/cluster/survivors.h"
 #include "pantera/registry/shipping.h"
 #include "pantera/registry/upkeep.h"
 #include "src/registry/internal.h"
 #include "src/registry/owner/dispute.h"
+#include "src/registry/owner/standing.h"
 #include "src/registry/space/space.h"
 
 enum {
@@ -58,6 +60,7 @@ struct renewal {
     uint64_t begun_ms;
     struct storage_claim claim;
     struct rivals rivals;
+    bool has_seen_marker; /* The listing includes claim.marker. */
     struct blob_list page;
     struct proposal proposal;
     struct blob_put put;
@@ -71,6 +74,7 @@ static struct {
     struct worker *worker;
     struct periodic_run *run;
     uint64_t started_ms, undecided_until_ms; /* monotonic */
+    int64_t first_takeover;                  /* the id at the start */
     _Atomic int64_t takeover;                /* the id to which is_decided refers */
     atomic_bool is_decided;                  /* All renewals are, or UNDECIDED_MAX_MS have passed. */
     atomic_uint rounds;                      /* under way */
@@ -143,7 +147,7 @@ bool owner_is_undecided(const struct worker *w)
 
 bool owner_idle(void)
 {
-    return all.rounds == 0;
+    return all.rounds == 0 && standing_idle();
 }
 
 /* --- a round --- */
@@ -240,11 +244,22 @@ static void on_written(struct blob_put *put, enum err e, const struct why *why, 
     previous_marker_delete(r);
 }
 
+static void marker_write(struct renewal *r)
+{
+    struct why why = { "" };
+    char key[96];
+
+    snprintf(key, sizeof key, MARKER_FOLDER "/%s", r->claim.marker);
+    enum err e = blob_put_begin(r->store->blobs, &r->put, key, 0, 0, &why);
+    if (e == OK)
+        blob_put_finish(&r->put, on_written, r);
+    else
+        on_written(&r->put, e, &why, r);
+}
+
 static void on_recorded(struct proposal *p)
 {
     struct renewal *r = container_of(p, struct renewal, proposal);
-    struct why why = { "" };
-    char key[96];
 
     json_decref(p->result);
     if (p->err == ERR_CONFLICT) { /* The last leader's record came first, so start again from its marker. */
@@ -257,12 +272,7 @@ static void on_recorded(struct proposal *p)
         round_end(r, may_work() ? p->err : OK, &p->why);
         return;
     }
-    snprintf(key, sizeof key, MARKER_FOLDER "/%s", r->claim.marker);
-    enum err e = blob_put_begin(r->store->blobs, &r->put, key, 0, 0, &why);
-    if (e == OK)
-        blob_put_finish(&r->put, on_written, r);
-    else
-        on_written(&r->put, e, &why, r);
+    marker_write(r);
 }
 
 /* The name sorts after all known ones even if clocks differ, because listings begin at a known name. */
@@ -285,9 +295,9 @@ static void marker_advance(struct renewal *r, bool is_copy)
     marker_name_new(&next, claim->marker);
 }
 
-static void claim_record(struct renewal *r, bool is_copy, bool becomes_copy)
+static void claim_record(struct renewal *r, bool is_copy, bool becomes_copy, bool is_superseded)
 {
-    if (becomes_copy)
+    if (becomes_copy && !is_superseded && !all.worker->config->is_rehearsal)
         log_error("registry",
                   "storage '%s' has a newer ownership marker from another copy of this cluster. This cluster "
                   "will not send webhooks or email until you run `pantera backup take-over`",
@@ -295,6 +305,7 @@ static void claim_record(struct renewal *r, bool is_copy, bool becomes_copy)
     marker_advance(r, is_copy || becomes_copy);
     json_t *args = storage_claim_json(&r->claim);
     json_object_set_new(args, "becomes_copy", json_boolean(becomes_copy));
+    json_object_set_new(args, "is_superseded", json_boolean(is_superseded));
     r->proposal = (struct proposal){
         .op = "storage.claim", .args = args, .home = &all.worker->loop, .on_done = on_recorded
     };
@@ -313,14 +324,35 @@ static bool original_may_follow(const struct renewal *r)
     return r->begun_ms < all.started_ms + wait_ms && clock_wall_ms() < inherited.time_ms + wait_ms;
 }
 
+/* True if an original that turns up now had moved on before this node started, and no operator knows. */
+static bool original_would_supersede(const struct renewal *r, struct takeover takeover)
+{
+    if (all.worker->config->is_rehearsal || cluster_is_just_recovered() ||
+        claim_is_decided(&r->claim, takeover))
+        return false;
+    return standing_is_open(r->id) || original_may_follow(r);
+}
+
+/* A claim's second marker tells all nodes to expect a marker in the folder (identity.c). So if the first one
+ * was not written, it is tried again. */
+static bool lacks_first_marker(const struct renewal *r)
+{
+    return *r->claim.marker && !*r->claim.previous && !*r->written && !r->has_seen_marker && !r->rivals.found;
+}
+
 static void listing_evaluate(struct renewal *r)
 {
     struct takeover takeover = takeover_get(all.worker->reader);
     bool follows_our_marker = *r->written && strcmp(r->written, r->claim.marker) == 0;
     bool is_proof = follows_our_marker && r->claim.state == CLAIM_OWNED && !r->rivals.found;
+    bool is_taking_over = r->claim.takeover != takeover.id;
+    /* A rehearsal never writes an original's marker, which would supersede production at its next start. */
+    bool begins_rehearsal =
+        all.worker->config->is_rehearsal && !takeover.is_copy && takeover.id == all.first_takeover;
+    bool is_superseded = r->rivals.has_original && original_would_supersede(r, takeover);
     enum claim_verdict verdict = VERDICT_WAIT;
 
-    if (r->claim.takeover != takeover.id)
+    if (is_taking_over)
         verdict = takeover_evaluate(&r->claim, &r->rivals, takeover.id, &r->watch);
     else if (r->rivals.has_original || !original_may_follow(r))
         verdict = dispute_evaluate(&r->claim, &r->rivals);
@@ -334,7 +366,11 @@ static void listing_evaluate(struct renewal *r)
     }
     bool needs_proof = r->claim.state == CLAIM_OWNED && !is_proof; /* The next round follows at once. */
     r->due_ms = needs_proof ? 0 : r->begun_ms + interval_s() * 1000ULL;
-    claim_record(r, takeover.is_copy, verdict == VERDICT_BECOME_COPY && !takeover.is_copy);
+    bool becomes_copy = begins_rehearsal || (verdict == VERDICT_BECOME_COPY && !takeover.is_copy);
+    if (!is_taking_over && !becomes_copy && lacks_first_marker(r))
+        marker_write(r);
+    else
+        claim_record(r, takeover.is_copy, becomes_copy, is_superseded);
 }
 
 static void on_listed(struct blob_list *page, enum err e, const struct why *why)
@@ -346,6 +382,7 @@ static void on_listed(struct blob_list *page, enum err e, const struct why *why)
     for (size_t i = 0; e == OK && i < page->count; i++) {
         memcpy(last, page->entries[i].name, sizeof last);
         rivals_note(&r->rivals, &r->claim, r->id, last);
+        r->has_seen_marker |= strcmp(last, r->claim.marker) == 0;
     }
     blob_list_free(page);
     if (e != OK || !may_work())
@@ -386,6 +423,7 @@ static bool round_begin(struct renewal *r, struct takeover takeover)
     all.rounds++;
     r->begun_ms = clock_mono_ms();
     r->rivals = (struct rivals){ .found = false };
+    r->has_seen_marker = false;
     enum err e = store_ref(all.worker->registry, r->store_name, &r->store, &why);
     if (e == OK)
         blob_list(r->store->blobs, &r->page, MARKER_FOLDER, r->claim.previous, on_listed, NULL);
@@ -460,8 +498,11 @@ void markers_renew(struct periodic_run *run)
 
     all.worker = run->worker;
     all.run = run;
-    if (!all.started_ms)
+    if (!all.started_ms) {
         all.started_ms = clock_mono_ms();
+        all.first_takeover = takeover_get(run->worker->reader).id;
+    }
+    owner_standing_step(run->worker);
     if (!may_work()) {
         periodic_skip(run);
         return;

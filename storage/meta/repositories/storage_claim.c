@@ -102,15 +102,42 @@ json_t *storage_claim_json(const struct storage_claim *claim)
                      "rival", claim->rival);
 }
 
-/* Marks this cluster as a copy, unless the operator has ordered another takeover since that was decided.
- * The claims are then evaluated again. */
-static enum err become_copy(struct txn *t, int64_t takeover, struct why *why)
+static enum err takeover_flag_set(struct txn *t, const char *flag, bool value, struct why *why)
 {
-    if (arg_int(json_in(txn_arena(t), setting_of(t, TAKEOVER_SETTING)), "id", 0) != takeover)
-        return OK;
-    json_t *merge = json_pack("{s:s, s:{s:b}}", "name", TAKEOVER_SETTING, "patch", "copy", true);
+    json_t *merge = json_pack("{s:s, s:{s:b}}", "name", TAKEOVER_SETTING, "patch", flag, value);
 
     return op_setting_merge(t, json_in(txn_arena(t), merge), NULL, why);
+}
+
+static bool has_disputes(struct txn *t)
+{
+    struct storage_claim *claims;
+    unsigned count = storage_claim_list(txn_reader(t), txn_arena(t), &claims);
+
+    for (unsigned i = 0; i < count; i++)
+        if (claims[i].state != CLAIM_OWNED)
+            return true;
+    return false;
+}
+
+/* Records what a claim means for the whole cluster, unless the operator has ordered another takeover since
+ * that was decided. The claims are then evaluated again. */
+static enum err takeover_update(struct txn *t, const json_t *args, struct why *why)
+{
+    const json_t *setting = json_in(txn_arena(t), setting_of(t, TAKEOVER_SETTING));
+
+    if (arg_int(setting, "id", 0) != arg_int(args, "takeover", 0))
+        return OK;
+    bool is_superseded = json_flag_at(args, "is_superseded");
+    if (is_superseded || json_flag_at(args, "becomes_copy")) {
+        enum err e = takeover_flag_set(t, "copy", true, why);
+        if (e == OK && is_superseded)
+            e = takeover_flag_set(t, "superseded", true, why);
+        return e;
+    }
+    if (json_flag_at(setting, "superseded") && !json_flag_at(setting, "copy") && !has_disputes(t))
+        return takeover_flag_set(t, "superseded", false, why);
+    return OK;
 }
 
 enum err op_storage_claim(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -131,7 +158,7 @@ enum err op_storage_claim(struct txn *t, const json_t *args, json_t **ret_result
                   store, subject, created_ms, arg_int(args, "state", 0), arg_int(args, "epoch", 0),
                   arg_int(args, "takeover", 0), marker, json_get_text(args, "previous"),
                   json_get_text(args, "rival")) == OK);
-    return json_flag_at(args, "becomes_copy") ? become_copy(t, arg_int(args, "takeover", 0), why) : OK;
+    return takeover_update(t, args, why);
 }
 
 struct takeover takeover_get(struct meta_reader *r)
@@ -148,6 +175,11 @@ bool cluster_may_be_copy(struct meta_reader *r)
     struct takeover takeover = takeover_get(r);
 
     return takeover.is_copy || (takeover.id && deletions_held(r));
+}
+
+bool cluster_is_superseded(struct meta_reader *r)
+{
+    return json_flag_at(setting_now(r, TAKEOVER_SETTING), "superseded");
 }
 
 json_t *takeover_order(bool is_copy)

@@ -2,6 +2,7 @@
 /* Reads the objects that must be at a store's address (pantera/meta/repositories/store_objects.h). */
 #include "pantera/meta/repositories/store_objects.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "pantera/base/text.h"
@@ -30,6 +31,17 @@ size_t store_objects_list(struct meta_reader *r, struct arena *a, const char *st
         *ret = arena_grow(a, *ret, count, sizeof **ret);
         (*ret)[count++] = object;
     }
+    sql_end(q);
+    return count;
+}
+
+unsigned store_some_keys(struct meta_reader *r, const char *store, char (*ret_keys)[48], unsigned limit)
+{
+    struct sql *q = sql_query(r, "SELECT key FROM blob WHERE store = ? LIMIT ?", store, (int64_t)limit);
+    unsigned count = 0;
+
+    while (sql_row(q))
+        snprintf(ret_keys[count++], sizeof *ret_keys, "%s", sql_str(q, 0, NULL));
     sql_end(q);
     return count;
 }

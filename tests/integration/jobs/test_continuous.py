@@ -13,6 +13,7 @@ from command_line import Cli
 from deletions import delete_for_good, delete_repository_for_good
 from membership import recover
 from npm_clients import Home
+from ownership import start_superseded
 from pantera import PASSWORD, Client, figure_of, wait_until
 from shared_folder import SharedFolder, present, restore
 from shipping import moment, shipping_status, wait_shipped, wait_state
@@ -44,8 +45,7 @@ def test_the_bucket_and_the_key_bring_everything_back(place):
     assert present(new, "private-name")
     wait_shipped(new.admin)
     assert len(place.lines()) == 2
-    first.node.start()
-    wait_state(first.node.admin(), "foreign_log")
+    wait_state(start_superseded(first.node).admin(), "foreign_log")
 
 
 @pytest.mark.long

@@ -7,6 +7,7 @@ import pytest
 
 from backup_site import QUICK_GC, BackupSite, objects
 from deletions import delete_for_good
+from ownership import start_superseded
 from panguard import ask
 from pantera import figure_of, wait_until
 from shared_folder import SharedFolder, claims, present, restore
@@ -24,7 +25,7 @@ def _place(make_node, tmp_path):
 def snapshot(place, site, **config):
     """A stopped node with a copy of the site's volume."""
     wait_until("a marker", lambda: claims(site) == {"owned"})
-    node = place.make_node(config=place.config | config, start=False)
+    node = place.make_node(config=place.config | config | {"rehearsal": True}, start=False)
     site.node.pause()
     shutil.copytree(site.node.data, node.data)
     site.node.resume()
@@ -116,12 +117,11 @@ def test_a_cluster_gets_its_log_back_from_one_that_ran_while_it_was_stopped(plac
         second = place.site()
         restore(second, "--keep-storages")
     place.write(second, "of-second")
-    first.node.start()
-    first.sign_in()
-    for site in (first, second):
-        wait_state(site.admin, "foreign_log")
+    for admin in (start_superseded(first.node).admin(), second.admin):
+        wait_state(admin, "foreign_log")
     second.node.kill()
     first.cli()("backup", "take-over")
+    first.sign_in()
     place.write(first, "b")
     first.node.kill()
     new = place.site()

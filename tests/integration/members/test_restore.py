@@ -12,6 +12,8 @@ from pantera import PASSWORD, USER, Client, Patient, binary, figure_of, wait_unt
 from membership import members, recover
 from replicas import wait_for_witnesses
 
+OLD_FOLDERS_SERVE = {"rehearsal": True}  # Otherwise they would be superseded before they meet the others.
+
 
 def stop_all(nodes):
     """Those that do not lead first: so nobody writes what the others miss."""
@@ -45,9 +47,10 @@ def roles(node):
 
 
 @pytest.mark.long
-def test_folders_of_different_times(cluster):
+def test_folders_of_different_times(make_cluster):
     """Two nodes are restored from an older backup than the third. All serve the same afterwards: what the
     third had alone is lost if it comes too late, which it logs, and saved if it is there when they elect."""
+    cluster = make_cluster(config=OLD_FOLDERS_SERVE)
     old, new = cluster.nodes[:2], cluster.node(3)
     put_roles(cluster.leader(), "before")
     wait_for_witnesses(cluster)  # or the two would count as one against the third
@@ -94,7 +97,7 @@ def test_folder_from_before_the_cluster_grew(make_cluster):
             back_up([node])
             node.config["cluster"]["peers"] = peers
 
-    cluster = make_cluster(prepare=prepare)
+    cluster = make_cluster(config=OLD_FOLDERS_SERVE, prepare=prepare)
     first, *others = cluster.nodes
     admin = Patient(first).login()
     wait_until("three voters", lambda: [m["role"] for m in members(admin).values()] == ["voter"] * 3, 60)

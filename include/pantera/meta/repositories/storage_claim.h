@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The cluster's record of the storages that it claims, and whether it is a copy of another cluster.
  * Not: the markers themselves, and the rules between two claimants (pantera/registry/owner.h).
- * Op:  storage.claim {storage_claim_json, becomes_copy}. CONFLICT: the row's marker is no longer
- *      `previous`, because another leader has renewed it. */
+ * Op:  storage.claim {storage_claim_json, becomes_copy, is_superseded}. CONFLICT: the row's marker is no
+ *      longer `previous`, because another leader has renewed it. */
 #ifndef PANTERA_META_STORAGE_CLAIM_H
 #define PANTERA_META_STORAGE_CLAIM_H
 
@@ -50,6 +50,9 @@ struct takeover takeover_get(struct meta_reader *r);
 /* True for a copy. Even a restore at the first cluster's addresses can be a rehearsal on another machine,
  * until the operator allows deletions. Restores of earlier releases have no takeover. */
 bool cluster_may_be_copy(struct meta_reader *r);
+/* True from a start at which the cluster turned out to be a copy, until a takeover has settled all disputes.
+ * It is the member "superseded" of the setting, and cheap enough for each request. */
+bool cluster_is_superseded(struct meta_reader *r);
 json_t *takeover_order(bool is_copy); /* a value for the setting, with a new id */
 
 /* An operator can let the cluster do without its own marker in a storage that rejects it. The permission is

@@ -20,6 +20,8 @@ struct store_object {
 /* Lists the objects in one of the STORE_FOLDERS, in the order of their keys, and returns their number. */
 size_t store_objects_list(struct meta_reader *r, struct arena *a, const char *store, unsigned folder,
                           struct store_object **ret);
+/* Copies the keys of up to `limit` blobs, and returns their number. */
+unsigned store_some_keys(struct meta_reader *r, const char *store, char (*ret_keys)[48], unsigned limit);
 bool store_has_objects(struct meta_reader *r, const char *store);
 /* Returns a text that changes whenever the store gets a new object. */
 const char *store_objects_stamp(struct meta_reader *r, struct arena *a, const char *store);
