@@ -96,6 +96,7 @@ def test_a_skipped_version_fails_the_command_and_can_be_restored_later(place, cl
     old = MAVEN.download(admin, repo, package, "1.0").body
     admin.must("DELETE", f"/repositories/{repo}/packages", {"path": MAVEN.file(package, "1.0").split("/")[0]})
     deletion, pom = str(Deletions(admin, repo).only()), MAVEN.file(package, "1.0").replace(".jar", ".pom")
+    cli("package", "free", repo, package, "1.0")  # It has been downloaded.
     admin.put(f"/{repo}/{MAVEN.file(package, '1.0')}", b"rebuilt")
 
     cli("deletion", "undo", deletion, code=FAILED)
