@@ -133,9 +133,20 @@ async function readOnly() {
   assert.equal(await buttonCount(/Undo|Purge/), 0);
 }
 
+async function undoOverwrite() {
+  await open('/repositories/tools/deletions');
+  await see('overwritten by admin');
+  await follow('setup.sh');
+  await see('Overwritten with other content');
+  await press('Undo');
+  await see('The earlier content replaces the current content.');
+  await confirm('Undo');
+  await see('Restored: 1 of 1');
+}
+
 await run(async () => {
   await open('/repositories/files/files/');
   await signIn();
   const parts = [undoAtOnce, undoWithConflict, purge, restoreByPath, undoBulk, restoreRepositories];
-  for (const part of [...parts, promiseNothing, readOnly]) await part();
+  for (const part of [...parts, undoOverwrite, promiseNothing, readOnly]) await part();
 });

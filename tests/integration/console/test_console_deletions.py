@@ -28,6 +28,10 @@ def fill(admin):
     admin.must("DELETE", "/repositories/files/packages", {"path": "old"})
     admin.put("/files/old/a", b"newer")
 
+    create(admin, "tools")
+    for text in b"", b"new":  # The empty one leaves the sizes of deleted files as they are.
+        admin.put("/tools/setup.sh", text)
+
     create(admin, "images", "docker")
     for tag in TAGS:
         push_platform(admin, "images/web", "amd64", [900], tag)
@@ -53,6 +57,7 @@ def test_deletions_are_undone_and_purged(make_node, tmp_path):
     assert [item["state"] for item in Deletions(admin, "files").all()] == ["undone", "purged"]
     assert [item["state"] for item in Deletions(admin, "images").all()] == ["undone"]
     assert admin.get("/v2/images/web/tags/list").json()["tags"] == TAGS
+    assert admin.get("/tools/setup.sh").body == b""
     assert admin.get("/team-old/first").status == 200
 
 
