@@ -175,8 +175,8 @@ struct blob_sink {
 MUST_USE enum err blob_get_open(struct blob_store *s, struct blob_get *g, const char *key, int64_t size,
                                 int64_t offset, int64_t length, const struct blob_sink *sink, void *arg,
                                 struct why *why);
-/* The same, but the read ends with DIGEST_MISMATCH instead of its last byte if any byte is wrong. Only a range
- * of a large object without checksums is not verified. Borrows `sha256` until blob_get_close. */
+/* The same, but the read ends with DIGEST_MISMATCH instead of its last byte if any byte is wrong. Only a
+ * range of a large object without checksums is not verified. Borrows `sha256` until blob_get_close. */
 MUST_USE enum err blob_get_by_digest(struct blob_store *s, struct blob_get *g, const char *key,
                                      const unsigned char *sha256, int64_t size, int64_t offset,
                                      int64_t length, const struct blob_sink *sink, void *arg,

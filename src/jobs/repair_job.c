@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Repairs the objects that the ledger has as missing or damaged, without being asked. It takes only steps that
- * lose nothing, so it leaves the rebuilding of indexes to `pantera check --repair`. */
+/* Repairs the objects that the ledger has as missing or damaged, without being asked. It takes only steps
+ * that lose nothing, so it leaves the rebuilding of indexes to `pantera check --repair`. */
 #include <stdio.h>
 #include <string.h>
 

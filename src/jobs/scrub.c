@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds the missing and damaged objects that nobody downloads (docs/adr/0040). Each run compares all listings
- * with the rows, and reads the next objects of each store's round, as far as a budget allows. The stores report
- * what it finds to the ledger, and the job `repair` acts on that. */
+ * with the rows, and reads the next objects of each store's round, as far as a budget allows. The stores
+ * report what it finds to the ledger, and the job `repair` acts on that. */
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>

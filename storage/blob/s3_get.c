@@ -3,9 +3,10 @@
  * server. An interrupted answer continues at the byte where it stopped (s3_call.c). There are two
  * buffers: the sink holds one while the other fills, and when both are full the connection is
  * paused. The first reader of a whole object also writes it into the cache: then a buffer is free
- * when both the sink and the cache have finished with it. The call reads the verifier's span, which can be longer
- * than the requested part. The sink never gets the end of a wrong block, and gets its last piece only after all
- * of the span has matched.
+ * when both the sink and the cache have finished with it.
+ *
+ * The call reads the verifier's span, which can be longer than the requested part. The sink never gets the
+ * end of a wrong block, and gets its last piece only after all of the span has matched.
  *
  * Of a large object, this call reads only the first range, and what s3_ahead.c leaves at the end. */
 #include <stdio.h>

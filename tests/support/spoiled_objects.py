@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Changes the objects of the default storage, and their copies in the nodes' caches, behind the nodes' backs."""
+"""Changes the objects of the default storage, and their cached copies, behind the nodes' backs."""
 import hashlib
 import os
 import pathlib
@@ -34,7 +34,8 @@ class Spoiler:
 
     def file(self, content):
         node = self.nodes[0]
-        return pathlib.Path(node.config.get("storage", {}).get("path", f"{node.data}/blobs"), self.key(content))
+        folder = node.config.get("storage", {}).get("path", f"{node.data}/blobs")
+        return pathlib.Path(folder, self.key(content))
 
     def replace(self, content, data):
         if self.bucket:

@@ -14,7 +14,7 @@
 enum {
     CHECKSUMS_MAX = 2048,
     CHECKSUMS_SMALL_BYTES = 16 << 10, /* Up to this size, comparing the whole SHA-256 is cheap enough. */
-    /* An object without checksums can only be verified whole. Up to this size, even a range waits for that. */
+    /* An object without checksums can only be verified whole. Up to this size, a range waits for that. */
     CHECKSUMS_NEEDED_BYTES = 32 << 20,
 };
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The scrub finds damage that nobody has downloaded, and what has a good copy is repaired without being asked."""
+"""The scrub finds damage that nobody has downloaded, and what has a good copy is repaired."""
 import contextlib
 import json
 import os
@@ -61,7 +61,8 @@ def test_damage_is_found_and_repaired_from_every_source(make_bench, tmp_path):
     def unrepaired():
         return {name for name, key in keys.items() if select(node, "SELECT 1 FROM blob WHERE key = ?", key)}
 
-    wait_until("the repairs", lambda: unrepaired() == {"only"} and problems(admin) == {"files/only": "damaged"}, 120)
+    wait_until("the repairs", lambda: unrepaired() == {"only"}, 120)
+    wait_until("the rest", lambda: problems(admin) == {"files/only": "damaged"}, 120)
     for name in "saved", "removed", "twin":
         assert admin.get(f"/files/{name}").body == files[name]
     assert admin.get(f"/{proxy}/cached").body == files["cached"]

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the nodes have found out about stored objects (docs/adr/0040).
- * Ops: object.note {objects: [{key, store, checksums?, condition?}]}: `checksums` is in base64, and `condition`
- *        is "intact", "missing" or "damaged". Ignores objects that no row needs.
+ * Ops: object.note {objects: [{key, store, checksums?, condition?}]}: `checksums` is in base64, and
+ *        `condition` is "intact", "missing" or "damaged". Ignores objects that no row needs.
  *      scrub.note {store, listed_ms, verified_ms, round_ms, position, owed_bytes}: a struct scrub_state. */
 #ifndef PANTERA_META_OBJECT_NOTES_H
 #define PANTERA_META_OBJECT_NOTES_H
