@@ -29,6 +29,12 @@ def _(s):
     assert job in [item["id"] for item in items]
 
 
+@case("GET /check", "200")
+def _(s):
+    state = s.expect(200, "GET", "/check").json()
+    assert state["problem_count"] == len(state["problems"])
+
+
 @case("GET /periodic-work", "200")
 def _(s):
     items = s.expect(200, "GET", "/periodic-work").json()["items"]
