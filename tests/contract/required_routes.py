@@ -63,6 +63,7 @@ UNREACHABLE = {
     "GET /config/objects: 409": "a cluster that holds an older version: tests/compat",
     "POST /config/plan: 409": "a cluster that holds an older version: tests/compat",
     "PUT /agents/{}/inventory: 409": "two reports at once: tests/unit/jobs/test_fleet.c",
+    "POST /storages/{}/adopt: 409": "a node that lacks a shared folder: test_folder_identity.py",
     "PUT /users/{}: 404": MAKES,
     "PUT /roles/{}: 404": MAKES,
     "PUT /roles/default/{}: 404": MAKES,

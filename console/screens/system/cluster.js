@@ -123,7 +123,6 @@ export async function cluster(_, query, reader) {
         actions: action([icon('refresh'), t('refresh')], reader.reload)
       },
       !status.current && viewNotice(status), status.dispute && notice('bad', status.dispute),
-      status.superseded && notice('bad', status.superseded),
-      picture(status, reader), upgradeCard(status, reader), failureCard(status),
-      metrics && grid(thisNode(metrics), disks(metrics)));
+      status.superseded && notice('bad', status.superseded), picture(status, reader),
+      upgradeCard(status, reader), failureCard(status), metrics && grid(thisNode(metrics), disks(metrics)));
 }

@@ -50,6 +50,7 @@ struct renewal {
 
     uint64_t due_ms;                /* monotonic */
     bool is_decided;                /* a round has come to a verdict since the start or the takeover */
+    bool has_seen_marker;           /* the last listing included claim.marker */
     char written[MARKER_NAME_SIZE]; /* the last marker that this process has written, or may do without */
     struct takeover_watch watch;
     unsigned deletion_failures;   /* in a row */
@@ -60,7 +61,6 @@ struct renewal {
     uint64_t begun_ms;
     struct storage_claim claim;
     struct rivals rivals;
-    bool has_seen_marker; /* The listing includes claim.marker. */
     struct blob_list page;
     struct proposal proposal;
     struct blob_put put;

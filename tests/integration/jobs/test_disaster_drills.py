@@ -8,7 +8,16 @@ import shutil
 import pytest
 
 from disaster_site import NPM, Bucket, Operator, Production, commands
-from ownership import EAGER, claim, clone_of, give_time_for_harm, is_copy, wait_claim, wait_renewals
+from ownership import (
+    EAGER,
+    claim,
+    clone_of,
+    give_time_for_harm,
+    is_copy,
+    start_superseded,
+    wait_claim,
+    wait_renewals,
+)
 from pantera import Client, figure_of, wait_until
 from shipping import moment, wait_shipped, wait_state
 from webhook_receiver import Receiver
@@ -143,11 +152,11 @@ def test_a_rehearsal_on_a_cloned_volume(drill):
 def test_a_snapshot_replaces_a_lost_volume(drill):
     production = drill.start()
     files = production.shipped_files()
-    node = clone_of(production.node, drill.make_node)
+    node = clone_of(production.node, drill.make_node, is_rehearsal=False)
     wait_renewals(drill.live.markers)
     production.lose_nodes()
 
-    new = Operator(node.start())
+    new = Operator(start_superseded(node))
     new.follow("Restoring a volume snapshot")
     assert not new.lacks(files)
     drill.assert_is_production(new)
