@@ -429,12 +429,21 @@ enum err meta_inspect_replica(const char *dir, bool (*goes_on)(void *arg), void 
 
 /* --- readers --- */
 
+/* A node that is waiting for a new replica can have an empty file in its place. */
+static bool is_blank(sqlite3 *db)
+{
+    struct stat file;
+
+    return stat(sqlite3_db_filename(db, "main"), &file) == 0 && file.st_size == 0;
+}
+
 struct meta_reader *meta_reader_open(const char *dir, struct why *why)
 {
     struct meta_reader *r = calloc(1, sizeof *r);
     check(r != NULL);
     r->connection.db = open_plain(dir, SQLITE_OPEN_READONLY);
-    if (!r->connection.db) {
+    if (!r->connection.db || is_blank(r->connection.db)) {
+        sqlite3_close(r->connection.db);
         free(r);
         fail(why, ERR_IO, "cannot open the replica in '%s'", dir);
         return NULL;
