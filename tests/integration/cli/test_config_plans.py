@@ -377,7 +377,6 @@ def test_with_the_previous_release(previous, old):
     assert site.export() == before
 
 
-@pytest.mark.long
 def test_exemptions_of_the_previous_release_are_read_but_not_changed(previous):
     site = previous
     use_command_line(site, PREVIOUS.program)
