@@ -16,6 +16,7 @@
 #include "pantera/registry/stage.h"
 #include "pantera/registry/task.h"
 #include "pantera/worker.h"
+#include "pantera/registry/mend.h"
 #include "src/formats/docker/image/image.h"
 
 enum { SLICE = 200, TAGS_MOST = 4000, ATTEMPTS = 20 };
@@ -224,7 +225,7 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
     struct unpush *u = arg;
     struct why mismatch;
 
-    if (e) {
+    if (e && e != ERR_DIGEST_MISMATCH) { /* A lost manifest can be deleted too. */
         unpush_end(u, e, why);
         return;
     }
@@ -234,7 +235,7 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
     }
     memcpy(u->sha256, digests->sha256, 32);
     hex_encode(u->sha256, 32, u->hex);
-    u->data = arena_memdup(&u->task.arena, data, size);
+    u->data = arena_memdup(&u->task.arena, data ? data : "", size);
     u->size = size;
     work_submit(&u->work, &u->task.worker->loop, parse, on_parsed);
 }
@@ -251,7 +252,7 @@ static void unpush(struct http_request *req, const struct repo *repo, const char
     u->digest = *digest;
     u->path = manifest_path(&u->task.arena, image, digest);
     registry_warn_if_needed(req, repo, u->path, false);
-    registry_load(u->task.worker, repo, u->path, MANIFEST_LIMIT, on_loaded, u);
+    registry_load_intact(u->task.worker, repo, u->path, MANIFEST_LIMIT, on_loaded, u);
 }
 
 /* --- entry points --- */
