@@ -9,6 +9,7 @@
 #include "pantera/meta/artifacts/deleted.h"
 #include "pantera/meta/artifacts/deletion.h"
 #include "pantera/meta/artifacts/parked.h"
+#include "pantera/registry/ledger.h"
 #include "src/registry/write/staging.h"
 
 enum { CHECKS_AT_ONCE = 16 };
@@ -43,6 +44,9 @@ static void on_checked(struct blob_check *check, enum err e, const struct why *w
 
     if (u->err == OK && e == ERR_NOT_FOUND)
         u->err = fail(&u->why, ERR_CONFLICT, "the content of '%.200s' is missing from storage '%.60s'",
+                      file->path, file->store->name);
+    else if (u->err == OK && e == OK && object_is_bad(u->worker, check->key))
+        u->err = fail(&u->why, ERR_CONFLICT, "the content of '%.200s' is damaged in storage '%.60s'",
                       file->path, file->store->name);
     else if (u->err == OK && e != OK)
         u->err = ERR_STORE_DOWN;

@@ -10,6 +10,7 @@ import subprocess
 
 import pytest
 
+from command_line import admin_cli
 from drivers import FORMATS
 from large_files import MIB
 from pantera import PASSWORD, USER, wait_until
@@ -123,7 +124,7 @@ def test_no_client_gets_wrong_bytes(make_node, make_cluster, bucket, tmp_path, k
         history.step(f"/files/{number}", size, restarts=number % (4 if count == 1 else 10) == 3)
 
 
-def test_no_format_sends_a_damaged_file(make_node, tmp_path):
+def test_no_format_sends_a_damaged_file_and_each_can_delete_it(make_node, tmp_path):
     node = make_node()
     place, files = Place([node], tmp_path), {}
     for kind in FORMATS:
@@ -136,6 +137,19 @@ def test_no_format_sends_a_damaged_file(make_node, tmp_path):
     for kind, (repo, _) in files.items():
         response = kind.download(place.admin, repo, kind.packages[0], "1.0.0")
         assert response.status == 500, kind
+        assert kind.delete(place.admin, repo, kind.packages[0], "1.0.0").status < 300, kind
+
+
+def test_an_undo_does_not_bring_back_damaged_content(make_node):
+    node, old = make_node(), os.urandom(1000)
+    admin = node.admin()
+    admin.put("/files/a", old)
+    Spoiler([node]).replace(old, flip(old, 0))
+    admin.get("/files/a", 500)
+    admin.put("/files/a", b"new")
+    output = "".join(admin_cli(node).start("deletion", "undo", "1").communicate(timeout=60))
+    assert "is damaged" in output
+    assert admin.get("/files/a").body == b"new"
 
 
 def test_a_large_file_of_a_folder_breaks_off_before_its_wrong_block(make_node):
