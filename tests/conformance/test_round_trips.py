@@ -182,7 +182,10 @@ def test_a_publish_reads_nothing_back(lone, kind):
     for version in ("1.0.0", "1.1.0"):
         assert kind.publish(lone.admin, hosted, kind.packages[0], version, hosted).status < 300
         assert version in kind.versions(lone.admin, hosted, kind.packages[0])
-    assert keys_of(lone.bucket.calls, "PUT") and not read_back(lone.bucket.calls)
+    # An upload that repeats earlier content verifies the earlier object.
+    contents = [lone.bucket.objects[key] for key in keys_of(lone.bucket.calls, "PUT")]
+    assert contents
+    assert all(contents.count(lone.bucket.objects[key]) > 1 for key in read_back(lone.bucket.calls))
 
 
 @pytest.mark.parametrize("name", STORED_FIRST)

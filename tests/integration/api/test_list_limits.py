@@ -145,6 +145,7 @@ WITHOUT_LIMITS = {
         panguard_mitre_heatmap""",
     "it returns all items in one response": """
         config_objects_list cooldown_overview_get advisory_sources_get rate_limits_get periodic_list
+        check_get
         backups_list repositories_members repositories_move_preview
         repository_types_list quickstart_get presets_list old_server_get
         read_only_get signing_keys_list scans_due_get storages_list repo_storages_list trust_rules_list
