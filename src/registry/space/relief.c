@@ -65,6 +65,8 @@ static bool can_make_room(struct periodic_run *run, int64_t cached_bytes)
 
     if (r->shortage.is_full)
         return true;
+    if (r->shortage.last_deletion_id == ONLY_CACHES)
+        return bytes <= 0;
     bytes -= spare_overwritten_bytes(run->worker->reader, r->store, bytes);
     return spare_shortage_bytes(run->worker->reader, r->store, bytes) >= bytes;
 }
@@ -151,7 +153,7 @@ static void on_evicted(struct periodic_run *run)
     if (sum.files > 0)
         log_warn("registry", "storage '%s' is full: evicted %lld cached files (%lld bytes)", r->store,
                  (long long)sum.files, (long long)sum.bytes);
-    if (can_make_room(run, 0))
+    if (r->shortage.last_deletion_id != ONLY_CACHES && can_make_room(run, 0))
         overwrites_give_way(run);
     else
         relief_end(run);

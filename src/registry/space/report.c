@@ -21,7 +21,7 @@ struct rejection {
     bool is_noted;
     enum rejection_cause cause;
     int64_t bytes;
-    int64_t first_deletion_id, last_deletion_id; /* the newest ones at the first and the last write */
+    int64_t first_deletion_id, last_deletion_id; /* as in struct shortage */
     bool was_before_reset;                       /* Released bytes still took up space. */
 };
 
@@ -50,7 +50,8 @@ static struct rejection *rejection_of(const char *store)
     return &s->rejection;
 }
 
-void rejection_note(struct worker *w, const char *store, enum rejection_cause cause, int64_t bytes)
+void rejection_note(struct worker *w, const char *store, enum rejected_writer writer,
+                    enum rejection_cause cause, int64_t bytes)
 {
     int64_t deletion_id = deletion_newest_id(w->reader);
     struct shortage known;
@@ -59,12 +60,17 @@ void rejection_note(struct worker *w, const char *store, enum rejection_cause ca
     pthread_mutex_lock(&lock);
     struct rejection *r = rejection_of(store);
     if (!r->is_noted)
-        *r = (struct rejection){ .is_noted = true, .first_deletion_id = deletion_id };
+        *r = (struct rejection){ .is_noted = true,
+                                 .first_deletion_id = ONLY_CACHES,
+                                 .last_deletion_id = ONLY_CACHES };
     if (r->cause != REJECTED_MARKER) {
         r->cause = cause;
         r->bytes = bytes;
     }
-    r->last_deletion_id = deletion_id;
+    if (writer != WRITER_CACHE && r->first_deletion_id == ONLY_CACHES)
+        r->first_deletion_id = deletion_id;
+    if (writer != WRITER_CACHE)
+        r->last_deletion_id = deletion_id;
     r->was_before_reset = known.released_ms > 0;
     pthread_mutex_unlock(&lock);
 }
@@ -100,7 +106,7 @@ static struct shortage shortage_observe(struct worker *w, const char *name, cons
     bool is_low = volume && disk_lack(volume, 0) > 0;
 
     if (is_low)
-        rejection_note(w, name, REJECTED_BY_MEASURE, 0);
+        rejection_note(w, name, WRITER_OTHER, REJECTED_BY_MEASURE, 0);
     struct rejection r = rejection_take(name);
     if (!r.is_noted || (r.was_before_reset && known->released_ms == 0))
         return (struct shortage){ 0 };

@@ -24,7 +24,6 @@
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/registry/ledger.h"
 #include "src/registry/internal.h"
-#include "src/registry/space/space.h"
 #include "src/registry/write/staging.h"
 
 #define STAGE_FULL KIB(256)
@@ -248,7 +247,7 @@ static void store_failed(struct stage *s, enum err e, const struct why *why)
         e = ERR_STORE_DOWN;
     if (e == ERR_NO_SPACE) {
         int64_t rest = size_guess(s) - s->taken;
-        rejection_note(s->worker, s->store_name, REJECTED_BY_STORE, rest > 0 ? rest : s->taken);
+        rejection_note(s->worker, s->store_name, s->writer, REJECTED_BY_STORE, rest > 0 ? rest : s->taken);
         snprintf(advice.text, sizeof advice.text, "%.180s; " DISK_ADVICE, why_text(why, e));
         why = &advice;
     }
@@ -376,7 +375,7 @@ static enum err stage_room(struct stage *s, int64_t size, struct why *why)
                     "uploads are rejected because a server's disk is nearly full; " DISK_ADVICE);
     enum err e = blob_room(s->store->blobs, size, why);
     if (e == ERR_NO_SPACE && size > 0)
-        rejection_note(s->worker, s->store_name, REJECTED_BY_MEASURE, size);
+        rejection_note(s->worker, s->store_name, s->writer, REJECTED_BY_MEASURE, size);
     return e;
 }
 
@@ -419,6 +418,8 @@ static struct stage *stage_make(struct worker *w, const struct repo *repo, int64
     s->limit = max > 0 && (limit < 0 || max < limit) ? max : limit;
     s->kinds = kinds | DIGEST_SHA256;
     s->large = large;
+    bool is_cache = repository_kind(repo) == REPO_PROXY || repo->settings->build_cache;
+    s->writer = is_cache ? WRITER_CACHE : WRITER_OTHER;
     s->wait.home = &w->loop;
     s->wait.done = on_key;
     s->keep_bytes_max = KEEP_BYTES_MAX;
@@ -497,7 +498,7 @@ bool stage_write(struct stage *s, const void *data, size_t size, void (*on_room)
         return true;
     }
     if (s->large && s->store && (e = blob_room(s->store->blobs, (int64_t)size, &why))) {
-        rejection_note(s->worker, s->store_name, REJECTED_BY_MEASURE, size_guess(s));
+        rejection_note(s->worker, s->store_name, s->writer, REJECTED_BY_MEASURE, size_guess(s));
         stage_break(s, e, &why);
         return true;
     }

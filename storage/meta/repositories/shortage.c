@@ -83,11 +83,13 @@ enum err op_shortage_report(struct txn *t, const json_t *args, json_t **ret_resu
     if (!store)
         return fail(why, ERR_BAD_REQUEST, "shortage.report: no store");
     bool is_new = !shortage_get(txn_reader(t), store, &s) || s.until_ms <= now_ms;
-    if (is_new)
+    bool is_minor = !is_new && last_deletion_id == ONLY_CACHES && s.last_deletion_id != ONLY_CACHES;
+    if (is_new || s.after_deletion_id == ONLY_CACHES)
         s.after_deletion_id = arg_int(args, "after_deletion_id", 0);
     if (is_new || last_deletion_id > s.last_deletion_id)
         s.last_deletion_id = last_deletion_id;
-    if (is_new || is_full || !s.is_full) { /* In a full store, the size of an upload does not matter. */
+    /* In a full store, the size of an upload does not matter. A cache must not prolong another's shortage. */
+    if (is_new || is_full || !(s.is_full || is_minor)) {
         s.is_full = is_full;
         s.lacking_bytes = arg_int(args, "lacking_bytes", 0);
         s.until_ms = now_ms + (is_full ? FULL_LASTS_MS : REJECTION_LASTS_MS);

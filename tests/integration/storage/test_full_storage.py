@@ -268,6 +268,20 @@ def test_the_nodes_own_cache_gives_way_first(make_bench, small_disk):
 
 # --- the operator ---
 
+def test_a_file_that_a_proxy_cannot_store_costs_no_only_copy(on_volume):
+    bench = on_volume
+    for path in "/files/deleted", "/files/replaced", "/files/replaced":
+        bench.admin.put(path, os.urandom(8 * MIB))
+    leave_for_uploads(bench, 1)
+    bench.up.files["large"] = os.urandom(6 * MIB)
+    bench.admin.repo("GET", "/mirror/large")
+    wait_until("a shortage", lambda: shortage(bench))
+    delete(bench, "/files/deleted")
+    bench.admin.repo("GET", "/mirror/large")
+    let_the_leader_answer()
+    assert len(Deletions(bench.admin, "files").kept()) == 2
+
+
 def test_a_deletion_after_a_rejected_upload_gives_way_at_the_retry(on_volume):
     bench = on_volume
     bench.repository("file", "promised", keep_deleted="7d")

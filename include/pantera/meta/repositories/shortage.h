@@ -11,12 +11,15 @@
 #include "pantera/base/arena.h"
 #include "pantera/meta.h"
 
+enum { ONLY_CACHES = -1 };
+
 struct shortage {
     int64_t reported_ms;   /* of the last report */
     int64_t until_ms;      /* It is over then, unless another write is rejected. */
     bool is_full;          /* The store rejects writes of any size. */
     int64_t lacking_bytes; /* 0: no write has been rejected since the last reset */
-    /* The deletions that were made between the first and the last rejected write. */
+    /* The deletions that were made between the first and the last rejected write. The writes of caches do
+     * not count, so both IDs are ONLY_CACHES until another one is rejected. */
     int64_t after_deletion_id, last_deletion_id;
     /* Cached and overwritten files that have given way, and that the garbage collector has yet to delete. */
     int64_t released_bytes;
