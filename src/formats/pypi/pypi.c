@@ -30,9 +30,7 @@ static void pypi_error(struct http_request *req, struct reply_error *e)
     /* PyPI's own answer, which `twine --skip-existing` looks for */
     if (e->err == ERR_CONFLICT && req->method != HTTP_M_GET) {
         e->status = 400;
-        if (e->cause == CAUSE_PINNED) /* the text names the command that frees the version */
-            e->text = arena_printf(&req->arena, "File already exists: %s", e->text);
-        else
+        if (e->cause != CAUSE_PINNED) /* That file does not exist, so twine must not skip it. */
             e->text = "File already exists with different content";
     }
     reply_error_reason(req, e);

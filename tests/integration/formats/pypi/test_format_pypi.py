@@ -73,6 +73,17 @@ def test_same_name(admin, tools, tmp_path):
     assert page(admin, "same", "lib")["files"][0]["hashes"]["sha256"] == sha256(first)
 
 
+def test_twine_does_not_take_a_rejected_rebuild_for_an_existing_file(admin, tools, tmp_path):
+    """`twine upload --skip-existing` succeeds if it finds these words."""
+    admin.must("PUT", "/repositories/rebuilt", {"repo": {"type": "pypi", "storage": "default",
+                                                         "write_policy": "once"}})
+    first = wheel(tmp_path, "lib", "1.0")
+    tools.twine(url(admin, "rebuilt"), first)
+    admin.must("DELETE", "/repositories/rebuilt/artifacts", {"path": f"lib/1.0/{os.path.basename(first)}"})
+    output = tools.twine(url(admin, "rebuilt"), wheel(tmp_path, "lib", "1.0", body="x = 1\n"), status=1)
+    assert "different content" in " ".join(output.split()) and "already exist" not in output
+
+
 def test_yank(admin, tools, tmp_path):
     """Resolvers go around a yanked version, but for a pin, and show the reason."""
     put_repo(admin, "yank")
