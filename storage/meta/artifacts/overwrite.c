@@ -86,6 +86,11 @@ bool overwrite_keep(struct txn *t, int64_t repo_id, const char *path, bool is_by
 
     if (!is_worth_keeping(t, keeping, path))
         return false;
+    /* An identical upload renews the file's date, but its content came when the newest copy was made. */
+    int64_t replaced_ms = sql_number(t,
+                                     "SELECT deleted_ms FROM deleted_artifact WHERE repo_id = ? AND path = ? "
+                                     "ORDER BY id DESC LIMIT 1",
+                                     repo_id, path);
     if (!is_by_undo)
         copies_thin_out(t, repo_id, path);
     json_t *cause = deletion_cause_of_overwrite(t);
@@ -93,10 +98,10 @@ bool overwrite_keep(struct txn *t, int64_t repo_id, const char *path, bool is_by
         side_file_join(t, keeping, path, cause);
     int64_t id = deleted_keep(t, &(struct file_removal){ .repo_id = repo_id, .path = path, .cause = cause });
     check(sql_run(t,
-                  "INSERT INTO overwritten_file SELECT ?3, modified_ms, ?4, "
+                  "INSERT INTO overwritten_file SELECT ?3, iif(?5, min(?5, modified_ms), modified_ms), ?4, "
                   "(SELECT json_group_array(json_array(key, value)) FROM property "
                   "WHERE repo_id = ?1 AND path = ?2) FROM artifact WHERE repo_id = ?1 AND path = ?2",
-                  repo_id, path, id, is_by_undo) == OK);
+                  repo_id, path, id, is_by_undo, replaced_ms) == OK);
     return id != 0;
 }
 

@@ -275,7 +275,7 @@ def test_frequent_overwrites_keep_the_oldest_and_the_newest(make_bench, tmp_path
     assert upload(builds[:6]) == [0, 4]
     assert len(Deletions(bench.admin, repo).all()) == 2
     bench.skip_days(clock, 1)
-    assert upload(builds[6:10]) == [0, 5, 8]  # Build 5 was there for a day.
+    assert upload(builds[5:10]) == [0, 5, 8]  # Build 5 was there for a day, although it was sent again.
 
     undo(bench.admin, repo, overwrites(bench.admin, repo)[0])
     assert upload(builds[10:]) == [0, 5, 8, 9, 14]  # Someone has chosen between builds 8 and 9.
