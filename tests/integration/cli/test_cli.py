@@ -479,6 +479,7 @@ def test_configuration(cli):
     assert f"{cli.home}/spare" in cli("storage", "list")
     assert "repositories" in cli.json("storage", "usage")
     cli("storage", "allow-deletions", "spare")
+    cli("storage", "adopt", "spare")
     cli("storage", "delete", "spare")
     assert "spare" not in cli("storage", "list")
 
