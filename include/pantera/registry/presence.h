@@ -16,7 +16,7 @@ enum presence { PRESENCE_UNKNOWN, PRESENCE_THERE, PRESENCE_VANISHED };
 struct presence_check {
     enum presence answer; /* out */
     bool is_concealed;    /* out: it has vanished according to a 401 or 403, which can have other causes */
-    int64_t size;         /* out: of the upstream's file; 0 or less: not known */
+    bool is_same;         /* out: the response shows that the upstream's file is our copy */
     /* private */
     struct worker *worker;
     struct repo_ref repo;

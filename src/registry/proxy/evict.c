@@ -151,8 +151,8 @@ static void on_checked(struct presence_check *check)
     unsigned *unanswered = &e->unanswered[cache_index(e, item->copy->repo_id)];
 
     *unanswered = check->answer == PRESENCE_UNKNOWN ? *unanswered + 1 : 0;
-    /* The upstream has put another file at this address, so ours cannot be fetched again. */
-    if (e->order.short_store && check->size > 0 && check->size != item->copy->size)
+    /* The upstream may have put another file at this address, and then ours cannot be fetched again. */
+    if (e->order.short_store && check->answer == PRESENCE_THERE && !check->is_same)
         check->answer = PRESENCE_VANISHED;
     e->checking--;
     batch_check(e);

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/repositories/settings.h"
 #include "src/registry/proxy/flight.h"
 
@@ -19,12 +20,34 @@ static enum err may_ask(struct upstream_request *r, const char *url, struct why 
     return c->canceled ? ERR_CANCELED : upstream_judge(c->worker->registry, c->repo.id, url, why);
 }
 
+/* A validator must match if the copy and the response have one of the same kind, and otherwise the size. */
+static bool shows_copy(const struct presence_check *c, const struct upstream_request *r)
+{
+    struct upstream_row origin = { 0 };
+    struct arena a;
+
+    if (r->length > 0 && r->length != c->copy->size)
+        return false;
+    arena_init(&a);
+    (void)upstream_row_get(c->worker->reader, &a, c->repo.id, c->copy->path, &origin);
+    const char *const validators[][2] = { { origin.etag, upstream_header(r, "etag") },
+                                          { origin.last_modified, upstream_header(r, "last-modified") } };
+    bool is_comparable = false, matches = false;
+    for (size_t i = 0; i < sizeof validators / sizeof *validators; i++) {
+        bool has_both = validators[i][0] && validators[i][1];
+        is_comparable |= has_both;
+        matches |= has_both && strcmp(validators[i][0], validators[i][1]) == 0;
+    }
+    arena_release(&a);
+    return is_comparable ? matches : r->length == c->copy->size;
+}
+
 static void on_head(struct upstream_request *r)
 {
     struct presence_check *c = r->arg;
 
     c->answer = PRESENCE_THERE;
-    c->size = r->length;
+    c->is_same = shows_copy(c, r);
     if (!r->method)
         upstream_cancel(r);
 }

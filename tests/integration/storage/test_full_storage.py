@@ -327,6 +327,18 @@ def test_a_proxy_keeps_its_files_while_its_upstream_is_down(on_volume):
     assert {path: bench.admin.get(f"/mirror{path}").body for path in files} == files
 
 
+def test_a_proxy_keeps_the_files_that_its_upstream_has_replaced(on_volume):
+    bench = on_volume
+    for number in range(4):
+        fetch(bench, f"/{number}", MIB)
+    for number in range(3):
+        bench.up.files[str(number)] = os.urandom(MIB)
+    leave(bench.volume, 2)
+    wait_until("an eviction", lambda: cached_bytes(bench, "mirror") < 4 * MIB)
+    let_the_leader_answer()
+    assert cached_bytes(bench, "mirror") == 3 * MIB
+
+
 # --- all formats ---
 
 def stored_contents(volume):
