@@ -22,6 +22,11 @@ def is_copy(admin):
     return shipping_status(admin)["copy"]
 
 
+def collector_error(admin):
+    rows = admin.must("GET", "/periodic-work")["items"]
+    return next(row["last_error"] or "" for row in rows if row["name"] == "garbage")
+
+
 def wait_renewals(markers, count=6):
     """`markers()` lists the objects below owners/. An earlier snapshot knows none of the new ones."""
     old, new = set(markers()), set()

@@ -6,7 +6,7 @@
  *       └────────────────────────────┴──────we take over────────────────┘
  *
  * A cluster in a dispute keeps writing markers, so that its rival stops deleting too. A cluster that has
- * yielded writes none.
+ * yielded writes none. A rehearsal is in a dispute from its start, even if it sees no rival (renewal.c).
  *
  * A *rival* is another cluster with markers for the same claim. A cluster is a *copy* once it knows that it
  * came from another one, and an *original* otherwise. A *takeover* is an order to claim all storages, and

@@ -340,6 +340,12 @@ static bool lacks_first_marker(const struct renewal *r)
     return *r->claim.marker && !*r->claim.previous && !*r->written && !r->has_seen_marker && !r->rivals.found;
 }
 
+/* A takeover ends a rehearsal, unless it fails. */
+static bool is_rehearsing(struct takeover takeover)
+{
+    return all.worker->config->is_rehearsal && (takeover.is_copy || takeover.id == all.first_takeover);
+}
+
 static void listing_evaluate(struct renewal *r)
 {
     struct takeover takeover = takeover_get(all.worker->reader);
@@ -347,8 +353,7 @@ static void listing_evaluate(struct renewal *r)
     bool is_proof = follows_our_marker && r->claim.state == CLAIM_OWNED && !r->rivals.found;
     bool is_taking_over = r->claim.takeover != takeover.id;
     /* A rehearsal never writes an original's marker, which would supersede production at its next start. */
-    bool begins_rehearsal =
-        all.worker->config->is_rehearsal && !takeover.is_copy && takeover.id == all.first_takeover;
+    bool begins_rehearsal = is_rehearsing(takeover) && !takeover.is_copy;
     bool is_superseded = r->rivals.has_original && original_would_supersede(r, takeover);
     enum claim_verdict verdict = VERDICT_WAIT;
 
@@ -364,6 +369,9 @@ static void listing_evaluate(struct renewal *r)
         round_end(r, OK, NULL);
         return;
     }
+    /* Production may only be stopped, and any storage may lead to its objects. So a rehearsal owns none. */
+    if (is_rehearsing(takeover) && r->claim.state == CLAIM_OWNED)
+        r->claim.state = CLAIM_DISPUTED;
     bool needs_proof = r->claim.state == CLAIM_OWNED && !is_proof; /* The next round follows at once. */
     r->due_ms = needs_proof ? 0 : r->begun_ms + interval_s() * 1000ULL;
     bool becomes_copy = begins_rehearsal || (verdict == VERDICT_BECOME_COPY && !takeover.is_copy);

@@ -7,7 +7,7 @@ import pytest
 
 from backup_site import QUICK_GC, BackupSite, objects
 from deletions import delete_for_good
-from ownership import start_superseded
+from ownership import collector_error, start_superseded
 from panguard import ask
 from pantera import figure_of, wait_until
 from shared_folder import SharedFolder, claims, present, restore
@@ -36,11 +36,6 @@ def wait_claims(site, state):
     wait_until(f"the state {state}", lambda: claims(site) == {state})
 
 
-def collector_error(site):
-    rows = site.admin.must("GET", "/periodic-work")["items"]
-    return next(row["last_error"] or "" for row in rows if row["name"] == "garbage")
-
-
 def test_a_clone_is_silent_and_both_stop_deleting_until_one_takes_over(place):
     with Receiver() as receiver:
         first = place.site(**NO_LOG, http_client={"allow_upstreams": ["127.0.0.1"]})
@@ -56,7 +51,7 @@ def test_a_clone_is_silent_and_both_stop_deleting_until_one_takes_over(place):
         for site, name in ((clone, "a"), (first, "b")):
             wait_claims(site, "disputed")
             delete_for_good(site.admin, f"/files/{name}")
-            wait_until("the collector's refusal", lambda site=site: "take-over" in collector_error(site))
+            wait_until("the collector's refusal", lambda s=site: "take-over" in collector_error(s.admin))
             assert figure_of(site.admin, "pantera_storages_disputed") == 2
             assert figure_of(site.admin, "pantera_copy") == (site is clone)
         assert "take-over" in first.job("/check", delete_surplus=True)["message"]
@@ -97,7 +92,7 @@ def test_nothing_is_deleted_without_markers(place):
     site = place.site(**NO_LOG)
     site.admin.put("/files/old", b"old")
     delete_for_good(site.admin, "/files/old")
-    wait_until("the collector's refusal", lambda: "owners/" in collector_error(site))
+    wait_until("the collector's refusal", lambda: "owners/" in collector_error(site.admin))
     assert objects(place.path, b"old")
     (place.path / "owners").unlink()
     wait_until("the collector", lambda: not objects(place.path, b"old"))

@@ -5,8 +5,10 @@ import shutil
 
 import pytest
 
+from backup_site import BackupSite, objects
 from command_line import admin_cli
-from ownership import EAGER, clone_of, is_copy, wait_claim, wait_renewals
+from deletions import delete_for_good
+from ownership import EAGER, clone_of, collector_error, is_copy, wait_claim, wait_renewals
 from pantera import Client, wait_until
 from slow_bucket import SlowBucket
 from volumes import status_check
@@ -106,6 +108,35 @@ def test_a_rehearsal_does_not_supersede_a_stopped_original(make_node, bucket):
     admin = original.start().admin()
     wait_claim(admin, "disputed")
     assert admin.get("/files/a").body == b"a" and not is_copy(admin)
+
+
+def assert_collector_refuses(admin, folder):
+    wait_until("the collector", lambda: "take-over" in collector_error(admin) or not objects(folder, b"a"))
+    assert objects(folder, b"a")
+
+
+def test_a_rehearsal_deletes_nothing_until_it_takes_over(make_node, tmp_path):
+    folder = tmp_path / "volume"
+    config = EAGER | {"storage": {"type": "fs", "path": str(folder)}}
+    original = BackupSite(make_node(config), tmp_path / "backups")
+    fill(original.node)
+    original.node.stop()  # The clone inherits the last marker, and so finds no rival.
+    node = make_node(config | {"rehearsal": True}, start=False)
+    shutil.copytree(original.node.data, node.data)
+    clone = BackupSite(node.start(), original.backups)
+    delete_for_good(clone.admin, "/files/a")
+    assert_collector_refuses(clone.admin, folder)
+    backups = {clone.back_up(keep=1) for _ in range(2)}
+    assert set(clone.listed()) == backups
+
+    node.stop()
+    node.config["rehearsal"] = False
+    assert_collector_refuses(node.start().admin(), folder)
+
+    node.stop()
+    node.config["rehearsal"] = True
+    admin_cli(node.start())("backup", "take-over")
+    wait_until("the collector", lambda: not objects(folder, b"a"))
 
 
 def test_a_storage_that_is_down_at_the_start_is_checked_when_it_is_back(make_node, tmp_path):
