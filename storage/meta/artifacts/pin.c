@@ -489,6 +489,16 @@ unsigned pin_free_preview(struct meta_reader *r, struct arena *a, const json_t *
     return count;
 }
 
+/* The downloads of a deleted file must not bind its successor. Their day stays, for retention rules. */
+static void downloads_forget(struct txn *t, int64_t repo_id, const char *path)
+{
+    check(sql_run(t,
+                  "UPDATE download SET count = 0, used_ms = ifnull(used_ms, day * 86400000) "
+                  "WHERE repo_id = ?1 AND path = ?2 "
+                  "AND NOT EXISTS (SELECT 1 FROM artifact WHERE repo_id = ?1 AND path = ?2)",
+                  repo_id, path) == OK);
+}
+
 enum err op_pin_free(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     int64_t repo_id = arg_int(args, "repo_id", 0), files = 0;
@@ -504,6 +514,7 @@ enum err op_pin_free(struct txn *t, const json_t *args, json_t **ret_result, str
     while (more && (files == 0 || !txn_spent(t))) {
         const char *path = sql_str(q, 0, txn_arena(t));
         check(sql_run(t, "DELETE FROM pin WHERE repo_id = ? AND path = ?", repo_id, path) == OK);
+        downloads_forget(t, repo_id, path);
         files++;
         more = freed_pin_next(&policy, q, version);
     }

@@ -55,6 +55,21 @@ def test_a_downloaded_version_keeps_its_bytes_in_every_format(place):
         assert releases.served() not in (None, first)
 
 
+def test_only_later_downloads_bind_a_freed_version(place):
+    releases = published(place, KINDS["maven"])
+    assert releases.served()
+    wait_for_downloads(place, releases.repo)
+    releases.delete()
+    releases.free_as_told(releases.refusal("second"))
+    releases.publish("second")
+    releases.delete()
+    releases.publish("third")
+    assert releases.served()
+    wait_for_downloads(place, releases.repo)
+    releases.delete()
+    releases.refusal("fourth")
+
+
 @pytest.mark.parametrize("move", [True, False], ids=["move", "copy and delete"])
 @pytest.mark.parametrize("kind", FINAL, ids=str)
 def test_a_promoted_version_keeps_its_bytes_on_both_sides(place, kind, move):
