@@ -20,6 +20,9 @@ void rejection_note(struct worker *w, const char *store, enum rejected_writer wr
 
 /* The names of the stores that share their free space with `store`, including itself. The arena owns them. */
 const json_t *volume_stores(struct worker *w, struct arena *a, const char *store);
+/* What the store's volume lacks to have `bytes` free beyond its reserve, even without this node's own cache.
+ * 0 if its free space is unknown. */
+int64_t volume_lack(struct worker *w, const char *store, int64_t bytes);
 int64_t stores_bytes(struct meta_reader *r, const json_t *stores);
 
 #endif

@@ -39,6 +39,21 @@ const json_t *volume_stores(struct worker *w, struct arena *a, const char *store
     return stores;
 }
 
+int64_t volume_lack(struct worker *w, const char *store, int64_t bytes)
+{
+    struct store *opened;
+
+    if (store_ref(w->registry, store, &opened, &(struct why){ "" }) != OK)
+        return 0;
+    const struct disk *volume = blob_volume(opened->blobs);
+    bool is_measured = volume && disk_is_same(volume, volume); /* An unknown volume equals none. */
+    int64_t lacking_bytes = is_measured ? disk_lack(volume, bytes) : 0;
+    if (lacking_bytes > 0 && disk_is_same(volume, w->registry->scratch_disk))
+        lacking_bytes -= (int64_t)blob_cache_used(w->config->cache_dir);
+    store_unref(w->registry, opened);
+    return lacking_bytes > 0 ? lacking_bytes : 0;
+}
+
 int64_t stores_bytes(struct meta_reader *r, const json_t *stores)
 {
     int64_t bytes = 0;

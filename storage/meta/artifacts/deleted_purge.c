@@ -282,55 +282,79 @@ bool deleted_forget(struct txn *t, int64_t repo_id)
     "CROSS JOIN deletion_store s ON s.store = u.store AND s.repo_id = r.id "                                 \
     "WHERE u.store = ?1 AND " KEEPS_BY_DEFAULT("r")
 
-#define SPARE_DELETIONS                                                                                      \
-    "SELECT id, bytes FROM deletion WHERE id IN (" SPARE_REPOSITORIES " UNION ALL " SPARE_FILES ")"
-#define SPARE_OVERWRITES SPARE_DELETIONS " AND reason = '" DELETION_OVERWRITE "' ORDER BY id"
-#define SPARE_IN_SHORTAGE                                                                                    \
-    SPARE_DELETIONS " AND id > (SELECT after_deletion_id FROM store_shortage WHERE store = ?1) "             \
-                    "AND id <= (SELECT last_deletion_id FROM store_shortage WHERE store = ?1) "              \
-                    "AND reason <> '" DELETION_OVERWRITE "'"
+/* An explicit `keep_deleted` is a promise about deletions, and not about overwrites. */
+#define CANDIDATES                                                                                           \
+    "SELECT id, true FROM deletion WHERE id IN (" SPARE_REPOSITORIES " UNION ALL " SPARE_FILES ") "          \
+    "AND id > (SELECT after_deletion_id FROM store_shortage WHERE store = ?1) "                              \
+    "AND id <= (SELECT last_deletion_id FROM store_shortage WHERE store = ?1) "                              \
+    "AND reason <> '" DELETION_OVERWRITE "' UNION "                                                          \
+    "SELECT d.id, false FROM deletion_store s CROSS JOIN repository r ON r.id = s.repo_id "                  \
+    "CROSS JOIN deletion d ON d.id = s.deletion_id "                                                         \
+    "WHERE s.store IN (SELECT value FROM json_each(?2)) AND reason = '" DELETION_OVERWRITE "'"
+/* One row for each reference to an object. The copy of an index is no reason to end a deletion. */
+#define REFERENCES                                                                                           \
+    "SELECT c.*, f.blob_id FROM candidate c CROSS JOIN deletion_file e ON e.deletion_id = c.id "             \
+    "CROSS JOIN deleted_artifact f ON f.id = e.file_id AND f.deletion_id = c.id WHERE role <> ?3 UNION ALL " \
+    "SELECT c.*, f.blob_id FROM candidate c CROSS JOIN deleted_repository k ON k.deletion_id = c.id "        \
+    "CROSS JOIN artifact f ON f.repo_id = k.repo_id UNION ALL "                                              \
+    "SELECT c.*, f.blob_id FROM candidate c CROSS JOIN deleted_repository k ON k.deletion_id = c.id "        \
+    "CROSS JOIN deleted_artifact f ON f.repo_id = k.repo_id"
+/* The objects that have no other references. Each one is freed by the last deletion that has it. */
+#define FREED_OBJECTS                                                                                        \
+    "SELECT blob_id, b.size, max(h.id) AS last_id, max(h.is_recent) AS is_recent FROM reference h "          \
+    "CROSS JOIN blob b ON b.id = h.blob_id WHERE b.store IN (SELECT value FROM json_each(?2)) "              \
+    "GROUP BY blob_id HAVING count(*) = b.refs"
 
-/* Ends `q`. */
-static int64_t deletions_add_up(struct sql *q, int64_t enough_bytes)
+struct spare_deletion *spare_deletions(struct meta_reader *r, struct arena *a, struct spare_scope scope,
+                                       unsigned *ret_count)
 {
-    int64_t bytes = 0;
+    struct spare_deletion *deletions = NULL;
+    unsigned count = 0;
+    struct sql *q = sql_query(r,
+                              "WITH candidate (id, is_recent) AS (" CANDIDATES "), "
+                              "reference AS (" REFERENCES "), freed AS (" FREED_OBJECTS ") "
+                              "SELECT id, sum(size * (id = last_id)), is_recent "
+                              "FROM (SELECT DISTINCT id, blob_id FROM reference) JOIN freed USING (blob_id) "
+                              "GROUP BY is_recent, id ORDER BY is_recent, min(last_id), id",
+                              scope.short_store, scope.stores, (int64_t)DELETION_INDEX);
 
-    while (bytes < enough_bytes && sql_row(q))
-        bytes += sql_int(q, 1);
-    sql_end(q);
-    return bytes;
-}
-
-int64_t spare_overwritten_bytes(struct meta_reader *r, const char *store, int64_t enough_bytes)
-{
-    return deletions_add_up(sql_query(r, SPARE_OVERWRITES, store), enough_bytes);
-}
-
-int64_t spare_shortage_bytes(struct meta_reader *r, const char *store, int64_t enough_bytes)
-{
-    return deletions_add_up(sql_query(r, SPARE_IN_SHORTAGE, store), enough_bytes);
-}
-
-struct given_way {
-    int64_t deletions, bytes;
-    bool has_more;
-};
-
-/* Ends the deletions of `q` until they have `enough_bytes`, and ends `q`. */
-static struct given_way deletions_expire(struct txn *t, struct sql *q, int64_t enough_bytes)
-{
-    struct given_way sum = { 0 };
-
-    while (!sum.has_more && sum.bytes < enough_bytes && sql_row(q)) {
-        int64_t id = sql_int(q, 0);
-        sum.deletions++;
-        sum.bytes += sql_int(q, 1);
-        deletion_end(t, id, DELETION_EXPIRED);
-        deletion_empty(t, id, &(struct purged){ 0 });
-        sum.has_more = txn_spent(t);
+    while (sql_row(q)) {
+        deletions = arena_grow(a, deletions, count, sizeof *deletions);
+        deletions[count++] = (struct spare_deletion){ sql_int(q, 0), sql_int(q, 1), sql_int(q, 2) != 0 };
     }
     sql_end(q);
-    return sum;
+    *ret_count = count;
+    return deletions;
+}
+
+/* Someone may have undone the deletion or set `keep_deleted` since it was chosen. */
+static bool can_give_way(struct txn *t, int64_t id)
+{
+    return sql_exists(t,
+                      "SELECT 1 FROM deletion d LEFT JOIN repository r ON r.id = d.repo_id "
+                      "WHERE d.id = ? AND state = '" DELETION_KEPT "' "
+                      "AND (reason = '" DELETION_OVERWRITE "' OR " KEEPS_BY_DEFAULT("r") ")",
+                      id);
+}
+
+/* True: more may be left. */
+static bool chosen_deletions_end(struct txn *t, const char *store, const json_t *chosen, int64_t *ret_count)
+{
+    const json_t *deletion;
+    size_t i;
+
+    json_array_foreach (chosen, i, deletion) {
+        int64_t id = arg_int(deletion, "id", 0);
+        if (!can_give_way(t, id))
+            continue;
+        deletion_end(t, id, DELETION_EXPIRED);
+        deletion_empty(t, id, &(struct purged){ 0 });
+        shortage_release(t, store, arg_int(deletion, "bytes", 0));
+        ++*ret_count;
+        if (txn_spent(t))
+            return true;
+    }
+    return false;
 }
 
 bool deletions_give_way(struct txn *t, const char *store, int64_t *ret_count)
@@ -347,21 +371,14 @@ bool deletions_give_way(struct txn *t, const char *store, int64_t *ret_count)
 enum err op_deletion_give_way(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *store = arg_text(args, "store");
-    int64_t overwritten_bytes = arg_int(args, "overwritten_bytes", 0);
-    struct given_way sum = { 0 };
+    const json_t *chosen = json_object_get(args, "chosen");
+    int64_t count = 0;
 
     if (!store)
         return fail(why, ERR_BAD_REQUEST, "deletion.give_way: no store");
-    if (overwritten_bytes > 0) {
-        sum = deletions_expire(t, sql_query(t, SPARE_OVERWRITES, store), overwritten_bytes);
-        shortage_release(t, store, sum.bytes);
-    } else if (json_flag_at(args, "made_in_shortage")) {
-        sum = deletions_expire(t, sql_query(t, SPARE_IN_SHORTAGE, store), INT64_MAX);
-        shortage_release(t, store, 0); /* The operator's next deletions must give way too. */
-    } else {
-        sum.has_more = deletions_give_way(t, store, &sum.deletions);
-    }
-    *ret_result = json_pack("{s:I, s:b}", "deletions", (json_int_t)sum.deletions, "more", sum.has_more);
+    bool more =
+        chosen ? chosen_deletions_end(t, store, chosen, &count) : deletions_give_way(t, store, &count);
+    *ret_result = json_pack("{s:I, s:b}", "deletions", (json_int_t)count, "more", more);
     return OK;
 }
 

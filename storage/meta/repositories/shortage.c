@@ -65,12 +65,13 @@ bool garbage_waits(struct meta_reader *r, const char *stores, int64_t until_ms)
         until_ms, stores);
 }
 
+/* If no write has been rejected, the row is that of a shortage that is over. */
 void shortage_release(struct txn *t, const char *store, int64_t bytes)
 {
     check(sql_run(t,
-                  "UPDATE store_shortage SET released_bytes = released_bytes + ?, "
-                  "released_ms = max(released_ms, ?) WHERE store = ?",
-                  bytes, txn_now(t), store) == OK);
+                  "INSERT INTO store_shortage VALUES (?1, 0, 0, 0, 0, 0, 0, ?2, ?3) ON CONFLICT DO UPDATE "
+                  "SET released_bytes = released_bytes + ?2, released_ms = max(released_ms, ?3)",
+                  store, bytes, txn_now(t)) == OK);
 }
 
 enum err op_shortage_report(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)

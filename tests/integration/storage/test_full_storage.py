@@ -5,6 +5,7 @@ import itertools
 import os
 import pathlib
 import re
+import shutil
 import threading
 import time
 from contextlib import ExitStack, closing, contextmanager, suppress
@@ -217,18 +218,72 @@ def test_a_large_upload_takes_room_only_if_it_can_get_enough(on_volume):
     assert state(bench, mistake) == "kept"
 
 
+def overwrite(bench, path, data):
+    """Stores `data`, replaces it, and returns the deletion that keeps it."""
+    bench.admin.put(path, data)
+    bench.admin.put(path, path.encode())
+    return Deletions(bench.admin, path.split("/")[1]).kept()[0]
+
+
 def test_overwritten_content_gives_way_after_the_caches_and_oldest_first(on_volume):
     bench = on_volume
-    for name in "first", "second":
-        bench.admin.put(f"/files/{name}", os.urandom(6 * MIB))
-        bench.admin.put(f"/files/{name}", name.encode())
-    second, first = Deletions(bench.admin, "files").kept()
+    first, second = (overwrite(bench, f"/files/{name}", os.urandom(6 * MIB)) for name in ("first", "second"))
     fetch(bench, "/file", 6 * MIB)
-    leave_for_uploads(bench, 1)
+    leave_for_uploads(bench, 14)
 
-    for name, states in ("a", ["kept", "kept"]), ("b", ["expired", "kept"]):
-        wait_until("room", lambda n=name: upload(bench, f"/files/{n}", 5 * MIB) == 201, 30, 0.5)
-        assert [state(bench, first), state(bench, second)] == states
+    wait_until("room", lambda: upload(bench, "/files/a", 18 * MIB) == 201, 30, 0.5)
+    assert (cached_bytes(bench, "mirror"), state(bench, second)) == (0, "kept")
+    wait_until("the oldest gives way", lambda: state(bench, first) == "expired")
+
+
+def test_content_that_other_files_have_makes_no_room(on_volume):
+    bench, shared = on_volume, os.urandom(10 * MIB)
+    bench.admin.put("/files/v1", shared)
+    bench.admin.put("/files/copy", shared)
+    kept = [overwrite(bench, "/files/notes", b"only copy"), overwrite(bench, "/files/latest", shared)]
+    wait_until("the duplicates are collected", lambda: shutil.disk_usage(bench.volume).used < 15 * MIB)
+    leave_for_uploads(bench, 1)
+    announce(bench, 6 * MIB)
+    wait_until("a shortage", lambda: shortage(bench))
+    kept.append(delete(bench, "/files/copy"))
+    announce(bench, 6 * MIB)
+    let_the_leader_answer()
+    assert [state(bench, deletion) for deletion in kept] == ["kept"] * 3
+
+    # Now only deletions have the content, and together they free it.
+    delete(bench, "/files/v1")
+    wait_until("room", lambda: upload(bench, "/files/large", 6 * MIB) == 201, 30, 0.5)
+
+
+def test_a_repository_that_is_deleted_to_make_room_gives_way(on_volume):
+    bench = on_volume
+    bench.repository("file", "old")
+    bench.admin.put("/old/file", os.urandom(8 * MIB))
+    leave_for_uploads(bench, 1)
+    announce(bench, 6 * MIB)
+    wait_until("a shortage", lambda: shortage(bench))
+    bench.admin.must("DELETE", "/repositories/old")
+    wait_until("room", lambda: upload(bench, "/files/large", 6 * MIB) == 201, 30, 0.5)
+
+
+@pytest.mark.parametrize("keys", [{}, {"keep_deleted": "7d"}], ids=("default", "keep_deleted"))
+def test_overwritten_content_gives_way_before_a_write_fails(on_volume, keys):
+    bench = on_volume
+    bench.repository("file", "nightly", **keys)
+    deletions = [overwrite(bench, f"/nightly/{number}", os.urandom(6 * MIB)) for number in range(3)]
+    fetch(bench, "/file", 6 * MIB)
+
+    def after_leaving(mebibytes, what, has_happened):
+        leave(bench.volume, 8 + mebibytes)
+        wait_until(what, has_happened)
+        let_the_leader_answer()
+        return cached_bytes(bench, "mirror"), [state(bench, deletion) for deletion in deletions]
+
+    assert after_leaving(20, "nothing", lambda: True) == (6 * MIB, ["kept"] * 3)
+    assert after_leaving(14, "an eviction", lambda: not cached_bytes(bench, "mirror")) == (0, ["kept"] * 3)
+    assert after_leaving(9, "a purge", lambda: state(bench, deletions[0]) == "expired") == (
+        0, ["expired", "kept", "kept"])
+    assert not shortage(bench)
 
 
 def test_nothing_more_gives_way_while_the_garbage_waits(make_bench, small_disk):
@@ -272,8 +327,8 @@ def test_a_file_that_a_proxy_cannot_store_costs_no_only_copy(on_volume):
     bench = on_volume
     for path in "/files/deleted", "/files/replaced", "/files/replaced":
         bench.admin.put(path, os.urandom(8 * MIB))
-    leave_for_uploads(bench, 1)
-    bench.up.files["large"] = os.urandom(6 * MIB)
+    leave_for_uploads(bench, 9)
+    bench.up.files["large"] = os.urandom(14 * MIB)
     bench.admin.repo("GET", "/mirror/large")
     wait_until("a shortage", lambda: shortage(bench))
     delete(bench, "/files/deleted")

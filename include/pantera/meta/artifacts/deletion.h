@@ -12,8 +12,7 @@
  * Ops:   deletion.purge {id, needs?: [{manifest_id, path}], checked_id?} → {files, freed_bytes, more}:
  *          first the layers in `needs` move to their manifests' deletions. With `checked_id`, it stops there.
  *        deletion.give_way {store} → {deletions, more}: ends the deletions that only the default keeps.
- *          With `overwritten_bytes`, it ends only the oldest overwrites that have so many bytes. With
- *          `made_in_shortage`, it ends only the deletions that were made during the store's shortage.
+ *          With `chosen`: [{id, bytes}], it ends only these, and notes the bytes as released (shortage.h).
  *        repo.restore {deletion_id, name, by, joins_groups} → {groups, left_groups}
  * Files that were deleted before 0.8.0 have no record. */
 #ifndef PANTERA_META_DELETION_H

@@ -29,9 +29,19 @@ struct shortage {
 bool shortage_get(struct meta_reader *r, const char *store, struct shortage *ret);
 int64_t deletion_newest_id(struct meta_reader *r);
 
-/* The bytes that deletion.give_way could release. Both functions stop counting at `enough_bytes`. */
-int64_t spare_overwritten_bytes(struct meta_reader *r, const char *store, int64_t enough_bytes);
-int64_t spare_shortage_bytes(struct meta_reader *r, const char *store, int64_t enough_bytes);
+/* A deletion that can give way, and that keeps an object which nothing but such deletions needs. */
+struct spare_deletion {
+    int64_t id;
+    int64_t bytes;  /* what ending it frees, once those before it have ended */
+    bool is_recent; /* It frees them only if deletions that were made during the shortage end too. */
+};
+struct spare_scope {
+    const char *stores;      /* for overwrites: a JSON array of names */
+    const char *short_store; /* for the deletions that were made during its shortage; NULL: none */
+};
+/* Oldest first, and recent ones last. Reads all files of the deletions, so never call it on a loop. */
+struct spare_deletion *spare_deletions(struct meta_reader *r, struct arena *a, struct spare_scope scope,
+                                       unsigned *ret_count);
 
 /* The repository whose deleted files take the most space in a store. */
 struct largest_purge {
