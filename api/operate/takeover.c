@@ -71,7 +71,9 @@ void marker_waiver_post(struct http_request *req)
 
 json_t *storage_claims_json(struct meta_reader *r, struct arena *a)
 {
-    static const char *const subjects[] = { [CLAIM_ARTIFACTS] = "artifacts", [CLAIM_BACKUPS] = "backups" };
+    static const char *const subjects[] = {
+        [CLAIM_ARTIFACTS] = "artifacts", [CLAIM_BACKUPS] = "backups", [CLAIM_PREDECESSOR] = "backups"
+    };
     static const char *const states[] = {
         [CLAIM_OWNED] = "owned", [CLAIM_DISPUTED] = "disputed", [CLAIM_YIELDED] = "yielded"
     };

@@ -317,7 +317,7 @@ static void setting_write(struct txn *t, const char *name, const json_t *value)
  * on. The last marker is the first cluster's, so it is a rival's now. */
 static void forget_disputes(struct txn *t)
 {
-    check(!sql_do(t, "DELETE FROM storage_claim WHERE subject = ?", "i", (int64_t)CLAIM_BACKUPS));
+    check(!sql_do(t, "DELETE FROM storage_claim WHERE subject <> ?", "i", (int64_t)CLAIM_ARTIFACTS));
     check(!sql_do(t, "UPDATE storage_claim SET state = ?, rival = marker", "i", (int64_t)CLAIM_OWNED));
 }
 
@@ -376,6 +376,7 @@ enum err meta_restore(const char *path, const struct restore_order *order, struc
         forget_all(&t, of_nodes, &c);
         note_job(&t, order->job);
         setting_write(&t, PREDECESSORS_SETTING, order->predecessors);
+        setting_write(&t, RESTORED_FROM_SETTING, order->restored_from);
         setting_write(&t, TAKEOVER_SETTING, order->takeover);
         /* The rules of the backup may be outdated, and its periods have run on since it was made. */
         setting_write(&t, HOLD_SETTING, json_true());

@@ -75,8 +75,9 @@ struct restore_order {
     const struct seal_key *key; /* the first cluster's, which the new one takes over */
     /* Drops what was sealed with the first cluster's key: `key` is another one. */
     bool without_secrets;
-    const json_t *predecessors; /* This list becomes the value of PREDECESSORS_SETTING. */
-    const struct job_row *job;  /* the only job that the new cluster knows: the one that restores it */
+    const json_t *predecessors;  /* This list becomes the value of PREDECESSORS_SETTING. */
+    const json_t *restored_from; /* becomes the value of RESTORED_FROM_SETTING */
+    const struct job_row *job;   /* the only job that the new cluster knows: the one that restores it */
 };
 /* May be repeated. CONFLICT: the backup's schema is newer than the cluster's. */
 enum err meta_restore(const char *path, const struct restore_order *order, struct why *why);

@@ -152,6 +152,18 @@ static json_t *predecessors(const struct restore *r)
     return clusters;
 }
 
+/* A storage with a continuous backup is left out, because a takeover renews its claim to artifacts. */
+static json_t *restored_from(const struct restore *r)
+{
+    const struct storage_map *m = &r->map;
+    json_t *stores = json_array();
+
+    for (const struct mapped_storage *s = m->storages; s < m->storages + m->count; s++)
+        if (s->destination == m->of_backup && !r->backup->is_base)
+            json_array_append_new(stores, json_string(s->inherited.name));
+    return json_in(&r->job->arena, json_pack("{s:s, s:o}", "cluster", r->backup->cluster, "stores", stores));
+}
+
 /* Only a restore at the first cluster's own addresses has seen that the first cluster is gone. */
 static json_t *takeover_of(const struct restore *r)
 {
@@ -175,6 +187,7 @@ static enum err prepare(struct restore *r, json_t *storages, struct why *why)
                                    .without_secrets = r->without_secrets,
                                    .job = &row,
                                    .predecessors = predecessors(r),
+                                   .restored_from = restored_from(r),
                                    .cluster_schema = meta_reader_schema(r->job->worker.reader) };
     enum err e = meta_restore(r->path, &order, why);
 

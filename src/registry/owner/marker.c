@@ -11,7 +11,9 @@
 #include "pantera/base/text.h"
 #include "pantera/registry/owner.h"
 
-static const char subject_letters[] = { [CLAIM_ARTIFACTS] = 'a', [CLAIM_BACKUPS] = 'b' };
+static const char subject_letters[] = {
+    [CLAIM_ARTIFACTS] = 'a', [CLAIM_BACKUPS] = 'b', [CLAIM_PREDECESSOR] = 'b'
+};
 
 enum marker_kind { MARKER_OF_SHIPPER, MARKER_OF_COPY, MARKER_WITHOUT_LOG };
 
@@ -64,6 +66,8 @@ void claim_id(const struct storage_claim *claim, const char *cluster, char ret[C
     unsigned char digest[32];
     char text[320];
 
+    if (claim->subject == CLAIM_PREDECESSOR)
+        cluster = claim->predecessor;
     if (claim->subject == CLAIM_ARTIFACTS)
         snprintf(text, sizeof text, "%" PRId64 " %s", claim->alias_created_ms, claim->store);
     else

@@ -381,6 +381,37 @@ static void listing_evaluate(struct renewal *r)
         claim_record(r, takeover.is_copy, becomes_copy, is_superseded);
 }
 
+/* A predecessor may share nothing with us but the storage of its backups. If it is gone, it gets a marker
+ * there, which supersedes it when it returns. If it still runs, neither cluster is disturbed. */
+static void predecessor_evaluate(struct renewal *r)
+{
+    struct takeover takeover = takeover_get(all.worker->reader);
+
+    r->due_ms = r->begun_ms + LOOK_AGAIN_MS;
+    if (is_rehearsing(takeover) || !predecessor_claim_is_due(all.worker->reader, &r->claim) ||
+        takeover_evaluate(&r->claim, &r->rivals, takeover.id, &r->watch) == VERDICT_WAIT) {
+        round_end(r, OK, NULL);
+        return;
+    }
+    if (r->claim.state == CLAIM_YIELDED)
+        log_warn("registry",
+                 "the cluster that this one was restored from still uses storage '%s'. To keep it from "
+                 "serving again, stop it and run `pantera backup take-over`",
+                 r->store_name);
+    claim_record(r, false, false, false);
+}
+
+/* Returns true if the renewal has no more to do. Its only marker is not written again. */
+static bool predecessor_is_done(const struct renewal *r)
+{
+    if (r->subject != CLAIM_PREDECESSOR || predecessor_claim_is_due(all.worker->reader, &r->claim))
+        return false;
+    if (*r->problem.text)
+        log_warn("registry", "the cluster that this one was restored from may serve again: %s",
+                 r->problem.text);
+    return true;
+}
+
 static void on_listed(struct blob_list *page, enum err e, const struct why *why)
 {
     struct renewal *r = container_of(page, struct renewal, page);
@@ -397,6 +428,8 @@ static void on_listed(struct blob_list *page, enum err e, const struct why *why)
         round_end(r, e, why);
     else if (has_more)
         blob_list(r->store->blobs, page, MARKER_FOLDER, last, on_listed, NULL);
+    else if (r->subject == CLAIM_PREDECESSOR)
+        predecessor_evaluate(r);
     else
         listing_evaluate(r);
 }
@@ -411,7 +444,7 @@ static void proof_reset(struct renewal *r)
     r->written[0] = '\0';
 }
 
-/* Returns false if the storage is gone. */
+/* Returns false if the storage is gone, or the claim needs no more rounds. */
 static bool round_begin(struct renewal *r, struct takeover takeover)
 {
     struct why why = { "" };
@@ -420,6 +453,8 @@ static bool round_begin(struct renewal *r, struct takeover takeover)
     (void)storage_claim_get(all.worker->reader, r->store_name, r->subject, &r->claim);
     claim_id(&r->claim, cluster_name(all.worker->cluster), id);
     if (strcmp(id, r->id) != 0 || (r->claim.is_deleted && clock_mono_ms() > r->asked_ms + PROOF_VALID_MS))
+        return false;
+    if (predecessor_is_done(r))
         return false;
     if (r->alias_updated_ms != r->claim.alias_updated_ms)
         proof_reset(r);
@@ -489,7 +524,7 @@ static enum err rounds_begin(struct periodic_run *run, struct why *why)
             continue;
         }
         is_decided &= r->is_decided;
-        if (e == OK && r->claim.state != CLAIM_OWNED)
+        if (e == OK && r->claim.state != CLAIM_OWNED && r->subject != CLAIM_PREDECESSOR)
             e = conflict_check(&r->claim, takeover, why);
         if (e == OK && *r->problem.text)
             e = fail(why, ERR_STORE_DOWN, "%s", r->problem.text);

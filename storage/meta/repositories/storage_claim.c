@@ -42,6 +42,15 @@ static void record_read(struct meta_reader *r, struct storage_claim *claim)
     sql_end(q);
 }
 
+static void predecessor_read(struct meta_reader *r, struct storage_claim *claim)
+{
+    json_t *source = setting_get(r, RESTORED_FROM_SETTING);
+
+    if (json_has_text(json_object_get(source, "stores"), claim->store))
+        snprintf(claim->predecessor, sizeof claim->predecessor, "%.8s", json_get_text(source, "cluster"));
+    json_decref(source);
+}
+
 bool storage_claim_get(struct meta_reader *r, const char *store, enum claim_subject subject,
                        struct storage_claim *ret)
 {
@@ -62,7 +71,24 @@ bool storage_claim_get(struct meta_reader *r, const char *store, enum claim_subj
     ret->has_artifacts = sql_row(q);
     sql_end(q);
     record_read(r, ret);
+    if (subject == CLAIM_PREDECESSOR)
+        predecessor_read(r, ret);
     return true;
+}
+
+/* The claim yields to a predecessor that still runs, and the next takeover tries again. */
+bool predecessor_claim_is_due(struct meta_reader *r, const struct storage_claim *claim)
+{
+    if (!*claim->predecessor || cluster_may_be_copy(r))
+        return false;
+    return !*claim->marker || (claim->state == CLAIM_YIELDED && claim->takeover != takeover_get(r).id);
+}
+
+static bool is_needed(struct meta_reader *r, const struct storage_claim *claim)
+{
+    if (claim->subject == CLAIM_PREDECESSOR)
+        return predecessor_claim_is_due(r, claim);
+    return *claim->marker || (claim->subject == CLAIM_ARTIFACTS && claim->has_artifacts);
 }
 
 unsigned storage_claim_list(struct meta_reader *r, struct arena *a, struct storage_claim **ret)
@@ -73,11 +99,11 @@ unsigned storage_claim_list(struct meta_reader *r, struct arena *a, struct stora
     *ret = NULL;
     alias_stores(r, a, &stores, &store_count);
     for (unsigned i = 0; i < store_count; i++) {
-        for (enum claim_subject subject = CLAIM_ARTIFACTS; subject <= CLAIM_BACKUPS; subject++) {
+        for (enum claim_subject subject = CLAIM_ARTIFACTS; subject <= CLAIM_PREDECESSOR; subject++) {
             struct storage_claim claim;
             if (!storage_claim_get(r, stores[i], subject, &claim) || claim.is_deleted)
                 continue;
-            if (*claim.marker || (subject == CLAIM_ARTIFACTS && claim.has_artifacts)) {
+            if (is_needed(r, &claim)) {
                 *ret = arena_grow(a, *ret, count, sizeof **ret);
                 (*ret)[count++] = claim;
             }

@@ -30,7 +30,8 @@ ALWAYS_CHANGED = {
     **dict.fromkeys(["node", "excluded_member", "fetch_claim", "job", "download_reporter"], "true"),
     "remote_member": "true",
     "audit": "action = 'cluster.restore'", "counter": "name = 'job'", "download_gap": "reason = 'unreported'",
-    "setting": "name IN ('deletions_held', 'predecessors', 'takeover')", "storage_claim": "true"}
+    "setting": "name IN ('deletions_held', 'predecessors', 'restored_from', 'takeover')",
+    "storage_claim": "true"}
 CHANGED_BY_COPYING = ["upload", "garbage", "upload_session", "upload_chunk", "storage_alias"]
 
 

@@ -97,6 +97,30 @@ def test_a_clone_stays_superseded_while_the_original_runs(make_node, bucket):
     assert clone.start().admin().get("/files/a").body == b"a"
 
 
+def test_a_takeover_supersedes_an_original_that_shares_only_its_backups(make_node, tmp_path):
+    original, new = (BackupSite(make_node(EAGER), tmp_path / "backups") for _ in range(2))
+    token = fill(original.node)
+    original.back_up()
+    original.node.kill()
+    new.restore(original)
+    new.cli()("backup", "allow-deletions")
+    new.back_up()
+    assert original.node.start().admin().get("/files/a").body == b"a"
+
+    new.cli()("backup", "take-over")
+    wait_renewals(lambda: original.backups.glob("owners/*"), 6)
+    for admin in (original.node.admin(), new.admin):
+        assert admin.get("/files/a").body == b"a" and not is_copy(admin)
+
+    original.node.kill()
+    new.cli()("backup", "take-over")
+    assert_starts_superseded([original.node], token)
+    new.node.kill()
+    admin = new.node.start().admin()
+    assert admin.get("/files/a").body == b"a" and not is_copy(admin)
+    wait_claim(admin, "owned", storage="backups")
+
+
 def test_a_rehearsal_does_not_supersede_a_stopped_original(make_node, bucket):
     original = make_node(EAGER | {"storage": bucket.storage()})
     fill(original)

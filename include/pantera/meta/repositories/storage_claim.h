@@ -14,7 +14,10 @@ enum { MARKER_NAME_SIZE = 56 };
 /* Rows store the numbers of both enums. */
 enum claim_subject {
     CLAIM_ARTIFACTS, /* includes the shipped log; every copy of the metadata names these objects */
-    CLAIM_BACKUPS    /* only clones share them, because a restored cluster has a folder of its own */
+    CLAIM_BACKUPS,   /* only clones share them, because a restored cluster has a folder of its own */
+    /* The backups of the cluster that this one was restored from. This claim gets only one marker, which
+     * tells that cluster at its next start that it has been replaced. */
+    CLAIM_PREDECESSOR
 };
 enum storage_claim_state { CLAIM_OWNED, CLAIM_DISPUTED, CLAIM_YIELDED };
 
@@ -23,7 +26,8 @@ struct storage_claim {
     enum claim_subject subject;
     int64_t alias_created_ms, alias_updated_ms;
     bool has_artifacts;
-    bool is_deleted; /* The operator may remove the place, so only the collector still needs the claim. */
+    bool is_deleted;     /* The operator may remove the place, so only the collector still needs the claim. */
+    char predecessor[9]; /* CLAIM_PREDECESSOR: its short id, or "" if its backups are not in this storage */
     /* The other members are zero until the claim is first recorded. */
     enum storage_claim_state state;
     int64_t epoch;    /* grows with each takeover; markers of a lower epoch do not count */
@@ -36,9 +40,15 @@ bool storage_claims_exist(struct meta_reader *r); /* false in a backup from befo
 /* Borrows `store`. Returns false if there is no such storage. */
 bool storage_claim_get(struct meta_reader *r, const char *store, enum claim_subject subject,
                        struct storage_claim *ret);
-/* Lists the recorded claims, and those that storages with artifacts still need. Omits deleted storages. */
+/* Lists the recorded claims, and those that storages with artifacts still need. Omits deleted storages,
+ * and a predecessor's claim unless it is due. */
 unsigned storage_claim_list(struct meta_reader *r, struct arena *a, struct storage_claim **ret);
 json_t *storage_claim_json(const struct storage_claim *claim);
+
+/* A restore writes this setting: {"cluster": a short id, "stores": [the storages with its backups]}. */
+#define RESTORED_FROM_SETTING "restored_from"
+/* True if this cluster has replaced its predecessor, and has yet to leave the marker that says so. */
+bool predecessor_claim_is_due(struct meta_reader *r, const struct storage_claim *claim);
 
 /* A restore, an operator and storage.claim write this setting. */
 #define TAKEOVER_SETTING "takeover"
