@@ -279,6 +279,13 @@ static void store_identity_read(const char *name, struct blob_identity *ret, voi
     storage_identity_get(w->reader, cluster_name(w->cluster), name, ret);
 }
 
+static void bucket_identity_read(const char *name, struct blob_identity *ret, void *worker)
+{
+    const struct worker *w = worker;
+
+    bucket_identity_get(w->reader, cluster_name(w->cluster), name, ret);
+}
+
 /* A single node that is about to grow keeps its folders until it gets a second member. */
 static bool store_must_be_shared(struct worker *w, const char *name)
 {
@@ -318,7 +325,7 @@ static enum err store_open(struct worker *w, struct arena *a, const char *name, 
     if (!e && (e = blob_store_open(&o, config, ret, why)))
         log_error("registry", "cannot open storage '%s': %s", name, why_text(why, e));
     if (!e)
-        blob_identity_require(*ret, store_identity_read, w);
+        blob_identity_require(*ret, blob_is_bucket(*ret) ? bucket_identity_read : store_identity_read, w);
     json_decref(config);
     /* Not BAD_REQUEST: the store's configuration is wrong, not the client's request. */
     return e == ERR_BAD_REQUEST ? ERR_STORE_DOWN : e;

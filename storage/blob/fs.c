@@ -59,6 +59,7 @@ static enum err fs_open(const struct blob_store_options *o, const json_t *config
     snprintf(label, sizeof label, "store %s", o->name ? o->name : "");
     s->disk = disk_watch(label, root);
     s->refs = 1;
+    snprintf(s->identity.name, sizeof s->identity.name, "%s", o->name ? o->name : "");
     pthread_mutex_init(&s->identity.lock, NULL);
     *ret = &s->base;
     return OK;

@@ -7,12 +7,9 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "pantera/blob/identity.h"
 #include "store.h"
 
 struct fs_identity {
-    blob_identity_fn *read; /* NULL: the store accepts any folder */
-    void *arg;
     char name[256]; /* the store's, for jobs that outlive its opener */
     uint64_t valid_until_ms, generation;
     pthread_mutex_t lock; /* guards `expected` */

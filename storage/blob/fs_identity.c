@@ -25,6 +25,14 @@ bool blob_identity_is_blank(const struct blob_identity *identity)
     return !identity->has_marker && identity->key_count == 0;
 }
 
+bool blob_identity_has_marker(const struct blob_identity *identity, const char *name)
+{
+    for (unsigned i = 0; i < IDENTITY_CLAIMS; i++)
+        if (strstr(name, identity->claims[i]))
+            return true;
+    return false;
+}
+
 /* --- the test --- */
 
 static bool folder_has(const char *root, const char *key)
@@ -46,8 +54,7 @@ static int marker_find(const char *root, const struct blob_identity *identity)
     if (!dir)
         return errno;
     for (const struct dirent *entry; !is_found && (entry = readdir(dir));)
-        for (unsigned i = 0; i < IDENTITY_CLAIMS; i++)
-            is_found |= strstr(entry->d_name, identity->claims[i]) != NULL;
+        is_found = blob_identity_has_marker(identity, entry->d_name);
     closedir(dir);
     return is_found ? 0 : ENOENT;
 }
@@ -121,7 +128,7 @@ enum err folder_adopt(const char *root, const struct blob_identity *identity, st
         return OK;
     snprintf(objects, sizeof objects, "%s/blobs/", root); /* Without it, no object would count as missing. */
     snprintf(markers, sizeof markers, "%s/" MARKER_FOLDER "/", root);
-    snprintf(file, sizeof file, "%s/" MARKER_FOLDER "/adopted-%s", root, identity->claims[0]);
+    snprintf(file, sizeof file, "%s/" ADOPTION_KEY_PREFIX "%s", root, identity->claims[0]);
     int errno_value = fs_make_folders(objects);
     if (!errno_value)
         errno_value = fs_make_folders(markers);
@@ -139,25 +146,15 @@ enum err folder_adopt(const char *root, const struct blob_identity *identity, st
 
 /* --- open stores --- */
 
-void blob_identity_require(struct blob_store *s, blob_identity_fn *read, void *arg)
-{
-    if (blob_is_bucket(s))
-        return;
-    struct fs_identity *identity = &((struct fs_store *)s)->identity;
-    identity->read = read;
-    identity->arg = arg;
-    snprintf(identity->name, sizeof identity->name, "%s", s->name);
-}
-
 void fs_identity_refresh(struct fs_store *s)
 {
     struct fs_identity *identity = &s->identity;
     uint64_t generation = gen_get(GEN_REPO, 0), now_ms = clock_mono_ms();
     struct blob_identity expected;
 
-    if (!identity->read || (now_ms < identity->valid_until_ms && generation == identity->generation))
+    if (!s->base.identity_read || (now_ms < identity->valid_until_ms && generation == identity->generation))
         return;
-    identity->read(s->base.name, &expected, identity->arg);
+    s->base.identity_read(s->base.name, &expected, s->base.identity_arg);
     identity->generation = generation;
     /* The first object or marker, which another node may write, must count at once. */
     identity->valid_until_ms = expected.has_marker ? now_ms + IDENTITY_VALID_MS : 0;
@@ -168,7 +165,7 @@ void fs_identity_refresh(struct fs_store *s)
 
 enum err fs_identity_verify(struct fs_store *s, struct why *why)
 {
-    if (!s->identity.read)
+    if (!s->base.identity_read)
         return OK;
     pthread_mutex_lock(&s->identity.lock);
     struct blob_identity expected = s->identity.expected;

@@ -17,6 +17,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
+#include "pantera/blob/identity.h"
 
 enum {
     PROBE_INTERVAL_MS = 2000,
@@ -27,6 +28,7 @@ enum {
     RELAPSE_RECOVERY_MS = 20000, /* so that a bucket that comes and goes does not make the node flap */
     PROBE_VALID_MS = 10000,
     IDENTITY_LIFETIME_MS = 10000,
+    RETEST_AFTER_MS = 7000,       /* longer than the leader's rounds, whose listings count as tests */
     FAILURE_LIFETIME_MS = 120000, /* shorter than the wait of the alert, so one failure pages nobody */
     STREAK_GAP_MS = 60000, /* Attempts that are further apart say nothing about the time between them. */
 };
@@ -48,6 +50,8 @@ struct blob_health {
     struct streak verdict;
     uint64_t recovered_ms; /* when the verdict last changed from failing to working; or 0 */
     uint64_t recovery_ms;  /* a duration: how long probes must work to end this failure */
+    json_t *foreign;       /* the configuration of a bucket that has failed its identity test; or NULL */
+    uint64_t tested_ms;    /* when the last such test began */
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards the list and the state of all stores */
@@ -161,7 +165,7 @@ uint64_t blob_unavailable_ms(struct blob_health *h, enum blob_op op)
     return longest_ms;
 }
 
-/* --- the identity of a folder --- */
+/* --- the identity of a folder or bucket --- */
 
 void blob_health_identified(struct blob_health *h, const char *problem)
 {
@@ -174,6 +178,41 @@ void blob_health_identified(struct blob_health *h, const char *problem)
         activity_failed(h, &report);
     else
         activity_worked(h, ACTIVITY_IDENTITY);
+}
+
+void blob_health_bucket_testing(struct blob_health *h)
+{
+    pthread_mutex_lock(&lock);
+    h->tested_ms = clock_mono_ms();
+    pthread_mutex_unlock(&lock);
+}
+
+void blob_health_bucket_tested(struct blob_health *h, const json_t *foreign)
+{
+    pthread_mutex_lock(&lock);
+    json_decref(h->foreign);
+    h->foreign = json_deep_copy(foreign);
+    pthread_mutex_unlock(&lock);
+}
+
+bool blob_health_is_foreign(struct blob_health *h, const json_t *config)
+{
+    pthread_mutex_lock(&lock);
+    bool is_foreign = h->foreign && blob_same_location(h->foreign, config);
+    pthread_mutex_unlock(&lock);
+    return is_foreign;
+}
+
+bool bucket_test_is_due(const char *name, bool has_doubts)
+{
+    struct blob_health *h = blob_health_of(name);
+
+    pthread_mutex_lock(&lock);
+    bool has_written = h->requests[BLOB_WRITE].worked_ms > h->tested_ms;
+    bool is_stale = clock_mono_ms() >= h->tested_ms + RETEST_AFTER_MS;
+    bool is_due = h->foreign || (is_stale && (has_written || has_doubts));
+    pthread_mutex_unlock(&lock);
+    return is_due;
 }
 
 /* --- probes --- */

@@ -25,9 +25,14 @@ void blob_health_worked(struct blob_health *h, enum blob_op op);
 /* Returns for how long the store has been seen to be unavailable for such requests, or 0. */
 uint64_t blob_unavailable_ms(struct blob_health *h, enum blob_op op);
 
-/* --- the identity of a folder --- */
+/* --- the identity of a folder or bucket --- */
 
-void blob_health_identified(struct blob_health *h, const char *problem); /* NULL: the folder has passed */
+void blob_health_identified(struct blob_health *h, const char *problem); /* NULL: it has passed */
+void blob_health_bucket_testing(struct blob_health *h);
+/* `foreign`: the configuration of the bucket if it has failed the test, or NULL. */
+void blob_health_bucket_tested(struct blob_health *h, const json_t *foreign);
+/* The result holds only for the address that was tested. */
+bool blob_health_is_foreign(struct blob_health *h, const json_t *config);
 
 /* --- probes --- */
 

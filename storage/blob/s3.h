@@ -62,6 +62,7 @@ struct s3_store {
     bool unconditional;      /* the server answered 501 to If-None-Match once: not sent again */
     bool wants_md5; /* the server refused an upload without Content-MD5, as Object Lock makes it do */
     bool unlisted;  /* the server does not list unfinished uploads for us */
+    uint64_t identity_passed_ms; /* when this store last saw its bucket pass the test; or 0 */
     size_t part_bytes;
     char *spool_dir; /* for parts that get no memory */
     unsigned connect_ms, stall_ms, retry_ms;
@@ -134,6 +135,7 @@ struct s3_call {
     const char *result;               /* a 200 needs a root element whose name begins so; NULL: any body */
     bool optional;                    /* its outcome says nothing about the store's health */
     bool is_probe;                    /* uses the built-in client, and stays out of the latency metric */
+    bool tests_identity;              /* It is sent even to a foreign bucket. */
     bool brief;                       /* one short attempt; also set for calls that meet an outage */
     size_t answer_limit;              /* of an XML answer, in bytes; 0: S3_ANSWER_BYTES */
     unsigned patience;                /* multiplies the store's time limits; 0: 1 */
@@ -167,6 +169,7 @@ struct s3_call {
     char md5[25];                 /* of the body, in base64; "": not computed */
     char region[S3_REGION_BYTES]; /* for which this attempt was signed */
     uint64_t sent_us;             /* when this attempt began; 0: it was answered */
+    bool met_foreign;             /* It fails, because the bucket is foreign. `refusal` says so. */
     bool in_flight, waiting, canceled, renewed_keys, redirected, resent, wrong_head, last_try;
 };
 
@@ -187,6 +190,13 @@ void s3_recheck(struct s3_store *s, enum blob_op op);     /* s3_recheck.c */
 
 /* s3_denied.c: the server has denied a GET. Calls `done` later: is the object missing? */
 void s3_denied_inquire(struct s3_call *denied, void (*done)(struct s3_call *denied, bool missing));
+
+/* s3_identity.c */
+enum err s3_identity_check(struct s3_store *s, struct why *why); /* STORE_DOWN if bucket_is_foreign */
+/* True if the page must wait for bucket_verify. A page with one of our markers counts as a passed test. */
+bool s3_listing_raises_doubt(struct s3_store *s, const struct blob_list *page);
+/* s3_list.c: a listing for bucket_verify, whose outcome says nothing about the store's health. */
+void s3_list_for_identity(struct blob_list *l, bool is_patient);
 
 /* s3_size.c: calls `done` later: does the bucket list the object with the download's `reported_size`? */
 void s3_size_confirm(struct s3_call *download, void (*done)(struct s3_call *download, bool is_confirmed));

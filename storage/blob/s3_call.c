@@ -12,7 +12,7 @@
  * once: see refusal_mended.
  *
  * While the store is down, a call that a client waits for gets one brief attempt. So it fails quickly, and
- * the first call after the outage succeeds. */
+ * the first call after the outage succeeds. A foreign bucket (s3_identity.c) gets only reads of objects. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -64,7 +64,8 @@ static void outcome_note(const struct s3_call *c, enum err e, const char *text, 
 {
     struct blob_store *store = &c->store->base;
 
-    if (c->optional || e == ERR_CANCELED || c->cause == CAUSE_ARCHIVED || may_have_stored(c))
+    if (c->optional || c->met_foreign || e == ERR_CANCELED || c->cause == CAUSE_ARCHIVED ||
+        may_have_stored(c))
         return;
     if (e == OK || e == ERR_NOT_FOUND || e == ERR_DIGEST_MISMATCH) {
         blob_health_worked(store->health, op_of(c));
@@ -110,12 +111,42 @@ static uint64_t time_left(const struct s3_call *c)
     return now < end ? end - now : 0;
 }
 
+static void foreign_end(struct s3_call *c)
+{
+    struct why why = c->refusal;
+
+    c->met_foreign = true;
+    c->status = 0;
+    c->denied = false;
+    call_end(c, ERR_STORE_DOWN, &why);
+}
+
+static bool key_begins(const struct s3_call *c, const char *prefix)
+{
+    return strncmp(c->key, prefix, strlen(prefix)) == 0;
+}
+
+static void on_retry_verified(void *call, enum err e, const struct why *why)
+{
+    struct s3_call *c = call;
+
+    if (c->canceled)
+        call_fail(c, ERR_CANCELED, "canceled");
+    else
+        call_try(c);
+}
+
+/* A server may return from an outage without its volume, and a marker would make that bucket pass. */
 static void on_delay(struct s3_delay *d)
 {
     struct s3_call *c = container_of(d, struct s3_call, delay);
     c->waiting = false;
     if (c->canceled)
         call_fail(c, ERR_CANCELED, "canceled");
+    else if (c->met_foreign)
+        foreign_end(c);
+    else if (c->tries > 0 && op_of(c) == BLOB_WRITE && key_begins(c, MARKER_FOLDER "/"))
+        bucket_verify(&c->store->base, false, on_retry_verified, c);
     else
         call_try(c);
 }
@@ -138,7 +169,8 @@ static void call_measure(struct s3_call *c)
 /* A download that has begun and a multipart upload keep their retries, because they have much to lose. */
 static bool may_fail_fast(const struct s3_call *c)
 {
-    return c->store->fails_fast && c != c->store->recheck && !c->received && !c->continues;
+    return c->store->fails_fast && c != c->store->recheck && !c->tests_identity && !c->received &&
+           !c->continues;
 }
 
 /* How long the call may wait before its next attempt. */
@@ -273,6 +305,28 @@ static void refusal_end(struct s3_call *c, enum err e, const char *text)
     call_fail(c, e, text);
 }
 
+static void on_bucket_verified(void *call, enum err e, const struct why *why)
+{
+    struct s3_call *c = call;
+    struct why absence = c->refusal;
+
+    if (c->canceled)
+        call_fail(c, ERR_CANCELED, "canceled");
+    else if (s3_identity_check(c->store, &c->refusal) != OK)
+        foreign_end(c);
+    else
+        refusal_end(c, ERR_NOT_FOUND, absence.text);
+}
+
+/* An object is missing only if the bucket is the right one. */
+static void download_missed(struct s3_call *c)
+{
+    if (s3_identity_check(c->store, &c->refusal) != OK)
+        foreign_end(c);
+    else
+        bucket_verify(&c->store->base, false, on_bucket_verified, c);
+}
+
 static void on_inquired(struct s3_call *c, bool missing)
 {
     if (c->canceled)
@@ -313,6 +367,8 @@ static void judge_refusal(struct s3_call *c)
         call_again(c, ERR_STORE_DOWN, text);
     } else if (c->denied && c->on_data && !c->store->protocol->role) {
         s3_denied_inquire(c, on_inquired);
+    } else if (c->on_data && is_missing(c, code)) {
+        download_missed(c);
     } else {
         refusal_end(c, err_from_s3(c, code), text);
     }
@@ -603,13 +659,23 @@ static void on_md5(struct work *work)
     call_delay(container_of(work, struct s3_call, md5_work), 0);
 }
 
+static bool needs_own_bucket(const struct s3_call *c)
+{
+    if (c->tests_identity || key_begins(c, ADOPTION_KEY_PREFIX))
+        return false;
+    return op_of(c) != BLOB_READ || c->page;
+}
+
 static void call_try(struct s3_call *c)
 {
     struct sigv4_keys keys;
     s3_credentials_refresh(c->store);
     c->tried_ms = clock_mono_ms();
     c->brief = c->brief || (may_fail_fast(c) && blob_is_down(&c->store->base, op_of(c)));
-    if (c->store->wants_md5 && lacks_md5(c)) {
+    c->met_foreign = needs_own_bucket(c) && s3_identity_check(c->store, &c->refusal) != OK;
+    if (c->met_foreign) {
+        call_delay(c, 0);
+    } else if (c->store->wants_md5 && lacks_md5(c)) {
         work_submit(&c->md5_work, c->store->base.loop, md5_run, on_md5);
     } else if (credentials_now(c->store->credentials, &keys)) {
         call_send(c, &keys);

@@ -26,6 +26,7 @@ struct s3_list {
     const char *first_key;   /* of the answer, or NULL */
     int64_t size;
     bool began_at_bookmark;
+    bool tests_identity, is_patient;
 };
 
 void s3_list_prepare(struct s3_call *c, struct arena *a, const struct page_question *page)
@@ -86,6 +87,15 @@ static const char *bookmark_find(const struct s3_store *s, const struct page_que
     return best_marker;
 }
 
+static void on_bucket_verified(void *list, enum err e, const struct why *why)
+{
+    struct blob_list *l = list;
+
+    if (e == ERR_STORE_DOWN)
+        blob_list_free(l);
+    l->on_done(l, e == ERR_STORE_DOWN ? e : OK, why);
+}
+
 static void on_page(struct s3_call *c, enum err e, const struct why *why)
 {
     struct s3_list *x = container_of(c, struct s3_list, call);
@@ -115,9 +125,13 @@ static void on_page(struct s3_call *c, enum err e, const struct why *why)
         }
         e = fail(&text, ERR_IO, "the server returned a truncated object list without a continuation token");
     }
+    bool has_doubts = e == OK && !x->tests_identity && s3_listing_raises_doubt(c->store, l);
     arena_release(&x->arena);
     free(x);
-    l->on_done(l, e, &text);
+    if (has_doubts)
+        bucket_verify(l->store, true, on_bucket_verified, l);
+    else
+        l->on_done(l, e, &text);
 }
 
 static void page_ask(struct s3_list *x, const char *marker)
@@ -126,16 +140,21 @@ static void page_ask(struct s3_list *x, const char *marker)
     s3_call_prepare(&x->call, s3_of(x->list->store), "GET", "", on_page);
     s3_list_prepare(&x->call, &x->arena, &x->page);
     x->call.answer_limit = LIST_BYTES;
+    x->call.tests_identity = x->call.optional = x->tests_identity;
+    x->call.last_try = !x->is_patient;
     s3_call_start(&x->call);
 }
 
-void s3_list(struct blob_store *s, struct blob_list *l)
+static void list_begin(struct blob_list *l, bool tests_identity, bool is_patient)
 {
+    struct blob_store *s = l->store;
     struct s3_list *x = calloc(1, sizeof *x);
 
     check(x != NULL);
     arena_init(&x->arena);
     x->list = l;
+    x->tests_identity = tests_identity;
+    x->is_patient = is_patient;
     const char *folder = arena_printf(&x->arena, "%s/", s3_full_key(s3_of(s), &x->arena, l->folder));
     x->page =
         (struct page_question){ .prefix = folder,
@@ -145,4 +164,14 @@ void s3_list(struct blob_store *s, struct blob_list *l)
     const char *marker = arena_strdup(&x->arena, bookmark_find(s3_of(s), &x->page));
     x->began_at_bookmark = *marker != 0;
     page_ask(x, marker);
+}
+
+void s3_list(struct blob_store *s, struct blob_list *l)
+{
+    list_begin(l, false, true);
+}
+
+void s3_list_for_identity(struct blob_list *l, bool is_patient)
+{
+    list_begin(l, true, is_patient);
 }

@@ -58,8 +58,11 @@ static void on_inquired(struct s3_call *c, bool is_missing)
 static void on_answered(struct s3_call *c, enum err e, const struct why *why)
 {
     struct s3_probe *p = container_of(c, struct s3_probe, call);
+    struct why foreign;
 
-    if (e == ERR_NOT_FOUND || (c->denied && p->hides_missing))
+    if (s3_identity_check(p->store, &foreign) != OK)
+        probe_end(p, ERR_STORE_DOWN, foreign.text);
+    else if (e == ERR_NOT_FOUND || (c->denied && p->hides_missing))
         probe_end(p, OK, NULL);
     else if (c->denied && !p->is_stopped && !p->store->protocol->role)
         s3_denied_inquire(c, on_inquired);

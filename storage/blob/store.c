@@ -88,8 +88,16 @@ void blob_store_close(struct blob_store *s)
     s->ops->close(s);
 }
 
+void blob_identity_require(struct blob_store *s, blob_identity_fn *read, void *arg)
+{
+    s->identity_read = read;
+    s->identity_arg = arg;
+}
+
 bool blob_is_down(struct blob_store *s, enum blob_op op)
 {
+    if (bucket_is_foreign(s))
+        return true;
     return s->down_after_ms && blob_unavailable_ms(s->health, op) >= s->down_after_ms;
 }
 

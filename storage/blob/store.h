@@ -10,6 +10,7 @@
 #include "pantera/base/release.h"
 #include "pantera/base/field.h"
 #include "pantera/blob.h"
+#include "pantera/blob/identity.h"
 
 struct blob_ops {
     const char *type;
@@ -63,7 +64,11 @@ struct blob_store {
     void *reload_arg;
     json_t *opened_config;
     uint64_t address_stamp;
+    blob_identity_fn *identity_read; /* NULL: the store accepts any folder or bucket */
+    void *identity_arg;
 };
+
+bool bucket_is_foreign(struct blob_store *s); /* according to this node's last test */
 
 /* Call it once, after put_finish and before a good on_finished. The put may be aborted when it returns. */
 void blob_put_digested(struct blob_put *p, int64_t size, const struct digest_values *digests, void *arg);

@@ -277,9 +277,9 @@ static enum err redefine_storages(struct txn *t, const struct restore_order *ord
         if (e != OK)
             return e;
         check(!sql_do(t,
-                      "UPDATE storage_alias SET config = ? "
+                      "UPDATE storage_alias SET config = ?, updated_ms = ? "
                       "WHERE CASE repo WHEN '' THEN name ELSE repo || '/' || name END = ?",
-                      "ss", json_text(a, json_incref(config)), store));
+                      "sis", json_text(a, json_incref(config)), txn_now(t), store));
     }
     return OK;
 }

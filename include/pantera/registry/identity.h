@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Says what each storage location's folder must contain (pantera/blob/identity.h).
+/* Says what each storage location's folder or bucket must contain (pantera/blob/identity.h).
  * Threads: the reader's. */
 #ifndef PANTERA_REGISTRY_IDENTITY_H
 #define PANTERA_REGISTRY_IDENTITY_H
@@ -10,6 +10,9 @@
 /* `cluster` is the id of the cluster that has this metadata. An unknown or deleted location is blank. */
 void storage_identity_get(struct meta_reader *r, const char *cluster, const char *store,
                           struct blob_identity *ret);
+/* The same for a location that is a bucket. */
+void bucket_identity_get(struct meta_reader *r, const char *cluster, const char *store,
+                         struct blob_identity *ret);
 /* Returns the path of the location, or NULL if it is a bucket, unknown or deleted. */
 const char *storage_folder(struct meta_reader *r, struct arena *a, const char *store);
 /* Returns a location that has objects in a folder that is not "shared", or NULL. */

@@ -57,6 +57,8 @@ struct marker {
 };
 bool marker_read(const char *name, struct marker *ret);
 void marker_name_new(const struct marker *m, char ret[MARKER_NAME_SIZE]);
+/* True if the marker was named after the storage was last saved, and so is meant for its present address. */
+bool marker_follows_save(const struct storage_claim *claim, const char *name);
 enum claim_subject marker_subject(const struct marker *m);
 /* A writer with this interval counts as gone if it writes no marker for so long. */
 unsigned marker_silence_ms(unsigned interval_s);

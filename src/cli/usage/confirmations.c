@@ -59,8 +59,8 @@ static const struct {
     { "provider delete", "Deleted the sign-in provider {1}." },
     { "storage put", "Saved the storage location {1}." },
     { "storage delete", "Deleted the storage location {1}." },
-    { "storage adopt", "The storage location {1} uses its present folder. To find and repair lost files, run "
-                       "`pantera check --repair`." },
+    { "storage adopt", "The storage location {1} uses its present folder or bucket. To find and repair lost "
+                       "files, run `pantera check --repair`." },
     { "storage allow-deletions", "Deletions in the storage location {1} are allowed for 24 hours." },
     { "settings set", "Updated the settings in {1}." },
     { "cooldown set", "Updated the cooldown rules." },

@@ -9,6 +9,7 @@
 #include "pantera/meta/repositories/store_objects.h"
 #include "pantera/registry/owner.h"
 #include "pantera/registry/upkeep.h"
+#include "src/registry/owner/bucket_watch.h"
 
 void storage_identity_get(struct meta_reader *r, const char *cluster, const char *store,
                           struct blob_identity *ret)
@@ -25,6 +26,31 @@ void storage_identity_get(struct meta_reader *r, const char *cluster, const char
         ret->has_marker |= *claim.previous && !storage_claim_is_dormant(&claim, takeover);
     }
     ret->key_count = store_some_keys(r, store, ret->keys, IDENTITY_KEYS);
+}
+
+/* Two things differ from a folder. Nobody adopts a bucket when it is saved or restored, because it may not be
+ * writable yet. So only markers from after that time are expected. And uploads can reach a foreign bucket
+ * before the node notices, so only old objects count, from before the last marker. */
+void bucket_identity_get(struct meta_reader *r, const char *cluster, const char *store,
+                         struct blob_identity *ret)
+{
+    struct takeover takeover = takeover_get(r);
+    int64_t marked_ms = 0;
+
+    *ret = (struct blob_identity){ .has_marker = false };
+    for (enum claim_subject subject = CLAIM_ARTIFACTS; subject <= CLAIM_BACKUPS; subject++) {
+        struct storage_claim claim;
+        struct marker last;
+        bool exists = storage_claim_get(r, store, subject, &claim);
+        claim_id(&claim, cluster, ret->claims[subject]);
+        if (!exists || claim.is_deleted || !*claim.previous || storage_claim_is_dormant(&claim, takeover))
+            continue;
+        ret->has_marker |= marker_follows_save(&claim, claim.previous);
+        if (marker_read(claim.marker, &last) && last.time_ms > marked_ms)
+            marked_ms = last.time_ms;
+    }
+    if (marked_ms)
+        ret->key_count = store_old_keys(r, store, marked_ms, ret->keys, IDENTITY_KEYS);
 }
 
 /* Returns NULL if the location is unknown or deleted. Secrets stay sealed. */
@@ -107,8 +133,10 @@ void folders_verify(struct periodic_run *run)
     *s = (struct survey){ .run = run, .folders = arena_alloc(&run->arena, (count + 1) * sizeof *s->folders) };
     for (unsigned i = 0; i < count; i++) {
         struct folder f = { .store = stores[i], .path = storage_folder(w->reader, &run->arena, stores[i]) };
-        if (!f.path)
+        if (!f.path) {
+            bucket_watch_step(w, f.store);
             continue;
+        }
         storage_identity_get(w->reader, cluster_name(w->cluster), f.store, &f.identity);
         f.is_vital = is_vital(w, &run->arena, f.store);
         /* This begins the claim, whose marker shows before the first upload which nodes have the folder. */

@@ -48,6 +48,13 @@ bool marker_read(const char *name, struct marker *ret)
     return true;
 }
 
+bool marker_follows_save(const struct storage_claim *claim, const char *name)
+{
+    struct marker m;
+
+    return marker_read(name, &m) && m.time_ms >= claim->alias_updated_ms;
+}
+
 enum claim_subject marker_subject(const struct marker *m)
 {
     return *m->claim == subject_letters[CLAIM_BACKUPS] ? CLAIM_BACKUPS : CLAIM_ARTIFACTS;

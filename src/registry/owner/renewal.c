@@ -23,6 +23,7 @@
 #include "pantera/registry/shipping.h"
 #include "pantera/registry/upkeep.h"
 #include "src/registry/internal.h"
+#include "src/registry/owner/bucket_watch.h"
 #include "src/registry/owner/dispute.h"
 #include "src/registry/owner/standing.h"
 #include "src/registry/space/space.h"
@@ -147,7 +148,7 @@ bool owner_is_undecided(const struct worker *w)
 
 bool owner_idle(void)
 {
-    return all.rounds == 0 && standing_idle();
+    return all.rounds == 0 && standing_idle() && bucket_watch_idle();
 }
 
 /* --- a round --- */
@@ -333,11 +334,15 @@ static bool original_would_supersede(const struct renewal *r, struct takeover ta
     return standing_is_open(r->id) || original_may_follow(r);
 }
 
-/* A claim's second marker tells all nodes to expect a marker in the folder (identity.c). So if the first one
- * was not written, it is tried again. */
+/* A claim's second marker at an address tells all nodes to expect a marker there (identity.c). So if the
+ * first one was not written, it is tried again. */
 static bool lacks_first_marker(const struct renewal *r)
 {
-    return *r->claim.marker && !*r->claim.previous && !*r->written && !r->has_seen_marker && !r->rivals.found;
+    const struct storage_claim *c = &r->claim;
+    bool is_first = *c->previous ? marker_follows_save(c, c->marker) && !marker_follows_save(c, c->previous)
+                                 : *c->marker != 0;
+
+    return is_first && !r->has_seen_marker && !r->rivals.found;
 }
 
 /* A takeover ends a rehearsal, unless it fails. */

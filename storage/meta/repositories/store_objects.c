@@ -35,15 +35,32 @@ size_t store_objects_list(struct meta_reader *r, struct arena *a, const char *st
     return count;
 }
 
-unsigned store_some_keys(struct meta_reader *r, const char *store, char (*ret_keys)[48], unsigned limit)
+static unsigned keys_copy(struct sql *q, char (*ret_keys)[48])
 {
-    struct sql *q = sql_query(r, "SELECT key FROM blob WHERE store = ? LIMIT ?", store, (int64_t)limit);
     unsigned count = 0;
 
     while (sql_row(q))
         snprintf(ret_keys[count++], sizeof *ret_keys, "%s", sql_str(q, 0, NULL));
     sql_end(q);
     return count;
+}
+
+unsigned store_some_keys(struct meta_reader *r, const char *store, char (*ret_keys)[48], unsigned limit)
+{
+    return keys_copy(sql_query(r, "SELECT key FROM blob WHERE store = ? LIMIT ?", store, (int64_t)limit),
+                     ret_keys);
+}
+
+/* The sample bounds the time, because no index has created_ms. */
+unsigned store_old_keys(struct meta_reader *r, const char *store, int64_t until_ms, char (*ret_keys)[48],
+                        unsigned limit)
+{
+    struct sql *q = sql_query(r,
+                              "SELECT key FROM (SELECT key, created_ms FROM blob WHERE store = ? LIMIT 256) "
+                              "WHERE created_ms <= ? ORDER BY created_ms LIMIT ?",
+                              store, until_ms, (int64_t)limit);
+
+    return keys_copy(q, ret_keys);
 }
 
 bool store_has_objects(struct meta_reader *r, const char *store)

@@ -83,7 +83,7 @@ def test_a_replaced_disk_is_adopted_and_repaired(owner, volume, tmp_path):
     shutil.rmtree(volume)
     admin = owner.start().admin()
     assert_is_down(admin)
-    for words in commands("Losing a storage folder"):
+    for words in commands("Losing a storage's data"):
         cli(*words)
     admin.put("/files/new", b"new")
     assert admin.get("/files/old").body == b"old"

@@ -22,6 +22,9 @@ size_t store_objects_list(struct meta_reader *r, struct arena *a, const char *st
                           struct store_object **ret);
 /* Copies the keys of up to `limit` blobs, and returns their number. */
 unsigned store_some_keys(struct meta_reader *r, const char *store, char (*ret_keys)[48], unsigned limit);
+/* The same for the oldest blobs of a sample. Omits those that were created after `until_ms`. */
+unsigned store_old_keys(struct meta_reader *r, const char *store, int64_t until_ms, char (*ret_keys)[48],
+                        unsigned limit);
 bool store_has_objects(struct meta_reader *r, const char *store);
 /* Returns a text that changes whenever the store gets a new object. */
 const char *store_objects_stamp(struct meta_reader *r, struct arena *a, const char *store);
