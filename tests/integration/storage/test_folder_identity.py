@@ -114,12 +114,11 @@ def test_a_first_marker_that_fails_does_not_lock_the_location(make_node, volume)
 
 
 def test_a_node_without_the_shared_folder_says_so(make_cluster):
-    """The path is relative, so each node has its own folder. Two of them link it to the same place."""
+    """The path is relative, so each node has its own folder. It is a link to the shared one."""
     def link(node):
-        if node.id < 3:
-            shared = volume_of(node).parents[1] / "shared"
-            shared.mkdir(exist_ok=True)
-            volume_of(node).symlink_to(shared)
+        shared = volume_of(node).parents[1] / "shared"
+        shared.mkdir(exist_ok=True)
+        volume_of(node).symlink_to(shared)
 
     def volume_of(node):
         return pathlib.Path(node.dir, "volume")
@@ -129,6 +128,8 @@ def test_a_node_without_the_shared_folder_says_so(make_cluster):
     admin, cli = first.admin(), admin_cli(first)
     make_leader(admin, first)
     admin.put_repo("files")
+    wait_marked(volume_of(first))  # Whichever node leads first decides which folder is the real one.
+    volume_of(third).unlink()
     assert "on node 3" in wait_storage_check(cli, "failing")  # before any upload
     admin.put("/files/old", b"old")
     assert_is_down(admin.at(third))
