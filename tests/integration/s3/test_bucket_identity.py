@@ -10,7 +10,7 @@ from disaster_site import commands
 from failing_bucket import FailingBucket
 from ownership import EAGER, wait_renewals
 from pantera import wait_until
-from upgrades import make_leader
+from upgrades import TODAY, make_leader, replace, run_previous
 from upstream import Upstream
 from volumes import status_check, wait_storage_check
 
@@ -162,6 +162,37 @@ def test_an_empty_location_moves_to_a_bucket_that_is_full_at_first(make_node, bu
         wait_until("rejected markers", lambda: sum("/owners/" in path for _, path in new.failed) > 3, 60)
         new.rejections.clear()
         fill(admin, new)
+
+
+def test_a_restore_without_artifacts_accepts_its_new_bucket(make_node, bucket, tmp_path):
+    def started(config):
+        node = make_node(EAGER | config)
+        admin_cli(node)("storage", "put", "backups", "type=fs", f"path={tmp_path}/backups")
+        return node
+
+    first = started({"storage": bucket.storage(), "backup": {"period": "1h"}})
+    bucket.wait_marked()
+    admin_cli(first)("backup", "create", "backups")
+    first.stop()
+    with closing(Bucket()) as new:
+        node = started({"storage": new.storage()})
+        admin_cli(node)("backup", "restore", "backups", "--key-file", f"{first.data}/cluster.key")
+        fill(node.admin(), new)
+        node.admin().put("/files/new", b"new")
+
+
+def test_a_new_node_accepts_the_bucket_of_an_old_leader(make_cluster, bucket):
+    cluster = make_cluster(bucket.storage(), EAGER, prepare=run_previous)
+    old, new, _ = cluster.nodes
+    admin = old.admin()
+    make_leader(admin, old)
+    fill(admin, bucket)
+    replace(new, TODAY, hold=True)
+    admin.at(new).put("/files/new", b"new")
+    assert admin.get("/files/new").body == b"new"
+    make_leader(admin, new)
+    bucket.wait_marked()
+    admin.at(new).put("/files/newer", b"newer")
 
 
 def test_all_nodes_notice_and_recover(make_cluster, bucket):
