@@ -299,6 +299,11 @@ bool disk_is_same(const struct disk *a, const struct disk *b)
 }
 
 /* The data folder may be on the same volume, and needs more room to recover, because of its ballast. */
+bool disk_is_roomy(const struct disk *d)
+{
+    return d->free > d->size / 4;
+}
+
 int64_t disk_lack(const struct disk *d, int64_t size)
 {
     uint64_t unused = d->free, needed = d->floor;

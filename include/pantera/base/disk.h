@@ -38,6 +38,7 @@ enum disk_state disk_state(const struct disk *d);
 enum err disk_room(const struct disk *d, int64_t size, struct why *why);
 /* How many bytes must be freed before an upload of `size` bytes is accepted. */
 int64_t disk_lack(const struct disk *d, int64_t size);
+bool disk_is_roomy(const struct disk *d); /* More than a quarter of the volume is free. */
 bool disk_is_same(const struct disk *a, const struct disk *b); /* Both folders are on one volume. */
 /* Reports `size` written bytes, so that disk_room knows of them before the next measurement. */
 void disk_wrote(struct disk *d, uint64_t size);

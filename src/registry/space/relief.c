@@ -278,7 +278,9 @@ static void spare_scan(struct periodic_run *run)
 
     r->used_bytes = stores_bytes(run->worker->reader, r->volume_stores);
     r->scope.stores = json_text(&run->arena, json_deep_copy(r->volume_stores));
-    r->scope.short_store = r->is_precaution ? NULL : r->store;
+    /* A roomy volume rejects only huge uploads. Nobody expects a deletion to be final there. */
+    bool is_short = r->shortage.is_full || !volume_is_roomy(run->worker, r->store);
+    r->scope.short_store = is_short && !r->is_precaution ? r->store : NULL;
     if (r->shortage.last_deletion_id == ONLY_CACHES) {
         caches_give_way(run);
         return;

@@ -23,6 +23,7 @@ const json_t *volume_stores(struct worker *w, struct arena *a, const char *store
 /* What the store's volume lacks to have `bytes` free beyond its reserve, even without this node's own cache.
  * 0 if its free space is unknown. */
 int64_t volume_lack(struct worker *w, const char *store, int64_t bytes);
+bool volume_is_roomy(struct worker *w, const char *store); /* false if its free space is unknown */
 int64_t stores_bytes(struct meta_reader *r, const json_t *stores);
 
 #endif

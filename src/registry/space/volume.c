@@ -54,6 +54,18 @@ int64_t volume_lack(struct worker *w, const char *store, int64_t bytes)
     return lacking_bytes > 0 ? lacking_bytes : 0;
 }
 
+bool volume_is_roomy(struct worker *w, const char *store)
+{
+    struct store *opened;
+
+    if (store_ref(w->registry, store, &opened, &(struct why){ "" }) != OK)
+        return false;
+    const struct disk *volume = blob_volume(opened->blobs);
+    bool is_roomy = volume && disk_is_roomy(volume);
+    store_unref(w->registry, opened);
+    return is_roomy;
+}
+
 int64_t stores_bytes(struct meta_reader *r, const json_t *stores)
 {
     int64_t bytes = 0;
