@@ -272,10 +272,10 @@ def test_cache_serves_the_second_read_as_a_file(server, tmp_path):
     assert whole.values["sha256"] == put.values["sha256"]
     assert now1.values["size"] == str(size)
     assert now2.values["size"] == "-1" and now3.values["size"] == str(size)  # evicted, kept
-    # the next process finds it but has not compared it, and deleting takes it out
+    # the next process finds it, and deleting takes it out
     lines = drive(server.storage(), "delete", key(), ",", "now", other, ",", "delete", other, ",",
                   "now", other, env=env)
-    assert [x.values.get("size") for x in lines] == [None, "-1", None, "-1"]
+    assert [x.values.get("size") for x in lines] == [None, str(size), None, "-1"]
     assert os.listdir(tmp_path / "cache") == []
 
 
