@@ -1,17 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests whether a folder is the one that the metadata describes (pantera/blob/identity.h).
  *
- * The test needs no file of its own. Markers are named after the location, and keys are random, so one marker
- * or one object is proof enough. It therefore also works for the folders of earlier releases, and for copies.
- * Only an adopted folder has neither, and gets an empty file among the markers instead.
+ * The test needs no file of its own, so it also works for the folders of earlier releases. A current marker is
+ * proof. So is the newest object, because markers can fail to be written. Older ones are not enough: a mount
+ * point can hide a copy of the folder, or the markers that an earlier release wrote without the volume.
+ * An adopted folder has neither proof, and gets an empty file among the markers instead.
  *
  * No result is remembered, because a volume can be unmounted at any time. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "fs.h"
@@ -43,9 +47,19 @@ static bool folder_has(const char *root, const char *key)
     return access(path, F_OK) == 0;
 }
 
-/* Returns 0 if the folder has a marker of the location, and otherwise an errno. */
+/* A marker's name begins with its time. That of an adoption follows the prefix. */
+static int64_t marker_time(const char *name)
+{
+    const char *prefix = strchr(ADOPTION_KEY_PREFIX, '/') + 1;
+
+    return strtoll(strncmp(name, prefix, strlen(prefix)) == 0 ? name + strlen(prefix) : name, NULL, 16);
+}
+
+/* Returns 0 if the folder has a marker of the location, and otherwise an errno. Without an object as a second
+ * proof, a marker of any age must do. */
 static int marker_find(const char *root, const struct blob_identity *identity)
 {
+    int64_t oldest_ms = identity->key_count ? identity->marked_ms : 0;
     char path[PATH_MAX];
     bool is_found = false;
 
@@ -54,7 +68,8 @@ static int marker_find(const char *root, const struct blob_identity *identity)
     if (!dir)
         return errno;
     for (const struct dirent *entry; !is_found && (entry = readdir(dir));)
-        is_found = blob_identity_has_marker(identity, entry->d_name);
+        is_found =
+            blob_identity_has_marker(identity, entry->d_name) && marker_time(entry->d_name) >= oldest_ms;
     closedir(dir);
     return is_found ? 0 : ENOENT;
 }
@@ -62,7 +77,7 @@ static int marker_find(const char *root, const struct blob_identity *identity)
 /* Returns 0 if the folder passes, ENOENT if it is another one, or the errno that prevents the test. */
 static int folder_test(const char *root, const struct blob_identity *identity)
 {
-    if (blob_identity_is_blank(identity))
+    if (blob_identity_is_blank(identity) || identity->is_disposable)
         return 0;
     /* Before the first marker, a lost object must not lock the location. */
     if (!identity->has_marker && folder_has(root, "blobs"))
@@ -128,7 +143,8 @@ enum err folder_adopt(const char *root, const struct blob_identity *identity, st
         return OK;
     snprintf(objects, sizeof objects, "%s/blobs/", root); /* Without it, no object would count as missing. */
     snprintf(markers, sizeof markers, "%s/" MARKER_FOLDER "/", root);
-    snprintf(file, sizeof file, "%s/" ADOPTION_KEY_PREFIX "%s", root, identity->claims[0]);
+    snprintf(file, sizeof file, "%s/" ADOPTION_KEY_PREFIX "%012" PRIx64 "-%s", root,
+             (uint64_t)MAX(clock_wall_ms(), identity->marked_ms), identity->claims[0]);
     int errno_value = fs_make_folders(objects);
     if (!errno_value)
         errno_value = fs_make_folders(markers);

@@ -17,6 +17,8 @@ enum { CLAIM_ID_SIZE = 12, IDENTITY_CLAIMS = 2, IDENTITY_KEYS = 4 };
 struct blob_identity {
     char claims[IDENTITY_CLAIMS][CLAIM_ID_SIZE]; /* The names of the location's markers contain one. */
     bool has_marker;                             /* A marker has been written. */
+    int64_t marked_ms;  /* A folder's marker proves nothing if it is older than this. */
+    bool is_disposable; /* A folder that only caches use may be emptied at any time. */
     unsigned key_count;
     char keys[IDENTITY_KEYS][48]; /* some of the location's objects */
 };

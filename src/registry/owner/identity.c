@@ -3,7 +3,10 @@
  * regularly, so that `pantera status` reports a missing volume before a client needs it. */
 #include "pantera/registry/identity.h"
 
+#include <sys/param.h>
+
 #include "pantera/base/json.h"
+#include "pantera/meta/artifacts/eviction.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/store_objects.h"
@@ -11,11 +14,19 @@
 #include "pantera/registry/upkeep.h"
 #include "src/registry/owner/bucket_watch.h"
 
+static bool has_backups(struct meta_reader *r, const char *store)
+{
+    struct storage_claim claim;
+
+    return storage_claim_get(r, store, CLAIM_BACKUPS, &claim) && *claim.marker;
+}
+
 void storage_identity_get(struct meta_reader *r, const char *cluster, const char *store,
                           struct blob_identity *ret)
 {
     struct takeover takeover = takeover_get(r);
     struct storage_claim claim;
+    struct marker previous;
 
     *ret = (struct blob_identity){ .has_marker = false };
     for (enum claim_subject subject = CLAIM_ARTIFACTS; subject <= CLAIM_BACKUPS; subject++) {
@@ -23,9 +34,13 @@ void storage_identity_get(struct meta_reader *r, const char *cluster, const char
             return;
         claim_id(&claim, cluster, ret->claims[subject]);
         /* A claim gets its second marker only after the first one has been written (renewal.c). */
-        ret->has_marker |= *claim.previous && !storage_claim_is_dormant(&claim, takeover);
+        if (storage_claim_is_dormant(&claim, takeover) || !marker_read(claim.previous, &previous))
+            continue;
+        ret->has_marker = true;
+        ret->marked_ms = MAX(ret->marked_ms, previous.time_ms);
     }
-    ret->key_count = store_some_keys(r, store, ret->keys, IDENTITY_KEYS);
+    ret->key_count = store_newest_key(r, store, ret->keys[0]) ? 1 : 0;
+    ret->is_disposable = !has_backups(r, store) && store_serves_only_caches(r, store);
 }
 
 /* Two things differ from a folder. Nobody adopts a bucket when it is saved or restored, because it may not be
@@ -77,7 +92,7 @@ const char *storage_unshared(struct meta_reader *r, struct arena *a)
     for (unsigned i = 0; i < count; i++) {
         const json_t *config = config_of(r, a, stores[i]);
         if (json_string_at(config, "path") && !json_flag_at(config, "shared") &&
-            store_has_objects(r, stores[i]))
+            (store_has_objects(r, stores[i]) || has_backups(r, stores[i])))
             return stores[i];
     }
     return NULL;

@@ -57,6 +57,18 @@ int64_t caches_in_stores(struct meta_reader *r, const char *stores, json_t *repo
 /* A quota spares a file that upstream has removed only while its proxy has `keep_vanished`. */
 #define KEEPING_PROXIES "SELECT id FROM repository WHERE json_extract(config, '$.repo.cache.keep_vanished')"
 
+#define IS_DISPOSABLE "(" IS_CACHE " AND json_extract(r.config, '$.repo.cache.keep_vanished') IS NOT true)"
+
+/* New repositories use the default store unless they name another one, so it never counts. */
+bool store_serves_only_caches(struct meta_reader *r, const char *store)
+{
+    return sql_number(r,
+                      "SELECT ?1 <> 'default' AND min(ifnull(r.id AND " IS_DISPOSABLE ", false)) FROM "
+                      "(SELECT id FROM repository WHERE storage = ?1 UNION "
+                      "SELECT repo_id FROM store_usage WHERE store = ?1) u LEFT JOIN repository r USING (id)",
+                      store) != 0;
+}
+
 bool cache_keeps_vanished(struct meta_reader *r, int64_t repo_id)
 {
     return sql_exists(r, KEEPING_PROXIES " AND id = ?", repo_id);

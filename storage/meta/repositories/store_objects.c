@@ -35,20 +35,20 @@ size_t store_objects_list(struct meta_reader *r, struct arena *a, const char *st
     return count;
 }
 
-static unsigned keys_copy(struct sql *q, char (*ret_keys)[48])
+/* No index has the objects of a store in this order, so a store that is seldom written gives any object. */
+bool store_newest_key(struct meta_reader *r, const char *store, char ret_key[48])
 {
-    unsigned count = 0;
+    struct sql *q = sql_query(r,
+                              "SELECT coalesce((SELECT key FROM (SELECT id, store, key FROM blob "
+                              "ORDER BY id DESC LIMIT 256) WHERE store = ?1 ORDER BY id DESC LIMIT 1), "
+                              "(SELECT key FROM blob WHERE store = ?1 LIMIT 1))",
+                              store);
+    bool is_found = sql_row(q) && !sql_null(q, 0);
 
-    while (sql_row(q))
-        snprintf(ret_keys[count++], sizeof *ret_keys, "%s", sql_str(q, 0, NULL));
+    if (is_found)
+        snprintf(ret_key, 48, "%s", sql_str(q, 0, NULL));
     sql_end(q);
-    return count;
-}
-
-unsigned store_some_keys(struct meta_reader *r, const char *store, char (*ret_keys)[48], unsigned limit)
-{
-    return keys_copy(sql_query(r, "SELECT key FROM blob WHERE store = ? LIMIT ?", store, (int64_t)limit),
-                     ret_keys);
+    return is_found;
 }
 
 /* The sample bounds the time, because no index has created_ms. */
@@ -59,8 +59,12 @@ unsigned store_old_keys(struct meta_reader *r, const char *store, int64_t until_
                               "SELECT key FROM (SELECT key, created_ms FROM blob WHERE store = ? LIMIT 256) "
                               "WHERE created_ms <= ? ORDER BY created_ms LIMIT ?",
                               store, until_ms, (int64_t)limit);
+    unsigned count = 0;
 
-    return keys_copy(q, ret_keys);
+    while (sql_row(q))
+        snprintf(ret_keys[count++], sizeof *ret_keys, "%s", sql_str(q, 0, NULL));
+    sql_end(q);
+    return count;
 }
 
 bool store_has_objects(struct meta_reader *r, const char *store)

@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+from backups import back_up
 from disaster_site import Bucket, Operator, commands
 from pantera import ROOT, Cluster, wait_until
 
@@ -84,3 +85,15 @@ def test_no_node_is_added_while_the_files_are_in_a_local_folder(machines):
     said = Operator(first).run("cluster", "add", "2", settings["peers"][1]["address"], code=1)
     assert "docs/operate/growing.md" in said
     first.admin().put("/files/new", b"new")
+
+
+def test_no_node_is_added_while_the_backups_are_in_a_local_folder(machines, tmp_path):
+    first = machines.node(1)
+    settings = first.config.pop("cluster")
+    admin = first.start().admin()
+    admin.must("PUT", "/storages/backups", {"type": "fs", "path": str(tmp_path / "backups")})
+    back_up(admin, [first])
+    first.stop()
+    first.config["cluster"] = settings
+    said = Operator(first.start()).run("cluster", "add", "2", settings["peers"][1]["address"], code=1)
+    assert "'backups'" in said

@@ -67,6 +67,38 @@ def test_the_volume_of_another_cluster_is_rejected(owner, volume, make_node, tmp
     assert_is_down(owner.admin())
 
 
+@pytest.mark.parametrize("leftovers", ["owners", "."])
+def test_what_a_mount_point_hides_is_no_proof(owner, volume, tmp_path, leftovers):
+    owner.stop()
+    shutil.copytree(volume / leftovers, tmp_path / "hidden" / leftovers)
+    owner.start().admin().put("/files/later", b"later")
+    for _ in range(3):
+        wait_marked(volume)
+    owner.stop()
+    volume.rename(tmp_path / "aside")
+    (tmp_path / "hidden").rename(volume)
+    response = owner.start().admin().repo("PUT", "/files/new", b"new")
+    assert response.status == 503 and ADVICE.encode() in response.body, response
+    admin_cli(owner)("storage", "adopt", "default")
+    owner.admin().put("/files/new", b"new")
+
+
+@pytest.mark.parametrize("has_hosted", [False, True])
+def test_a_folder_that_only_caches_use_may_be_emptied(make_node, volume, has_hosted):
+    node = make_node(EAGER)
+    admin = node.admin()
+    admin.must("PUT", "/storages/scratch", {"type": "fs", "path": str(volume)})
+    cache = {"type": "file", "storage": "scratch", "build_cache": True, "quota": "1GB"}
+    admin.must("PUT", "/repositories/cache", {"repo": cache})
+    if has_hosted:
+        admin.put_repo("hosted", "scratch")
+    admin.put("/cache/a", b"a")
+    wait_marked(volume)
+    node.stop()
+    shutil.rmtree(volume)
+    assert node.start().admin().repo("PUT", "/cache/b", b"b").status == (503 if has_hosted else 201)
+
+
 @pytest.mark.parametrize("lost", ["owners", "blobs/*/*"])
 def test_markers_or_objects_are_proof_enough(owner, volume, lost):
     owner.stop()

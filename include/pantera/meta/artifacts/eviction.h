@@ -35,6 +35,8 @@ struct cache_copy {
 /* What is needed to ask upstream about a copy; without its size and use. */
 struct cache_copy cache_copy_origin(struct meta_reader *r, struct arena *a, int64_t repo_id,
                                     const char *path);
+/* True if all repositories that use the store can fetch or build their files again. */
+bool store_serves_only_caches(struct meta_reader *r, const char *store);
 bool cache_keeps_vanished(struct meta_reader *r, int64_t repo_id);
 /* Adds the ids of the writable caches that have files in `stores`, a JSON array of names. Returns the bytes
  * of those files. */

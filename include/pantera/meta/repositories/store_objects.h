@@ -20,8 +20,7 @@ struct store_object {
 /* Lists the objects in one of the STORE_FOLDERS, in the order of their keys, and returns their number. */
 size_t store_objects_list(struct meta_reader *r, struct arena *a, const char *store, unsigned folder,
                           struct store_object **ret);
-/* Copies the keys of up to `limit` blobs, and returns their number. */
-unsigned store_some_keys(struct meta_reader *r, const char *store, char (*ret_keys)[48], unsigned limit);
+bool store_newest_key(struct meta_reader *r, const char *store, char ret_key[48]); /* false: it has none */
 /* The same for the oldest blobs of a sample. Omits those that were created after `until_ms`. */
 unsigned store_old_keys(struct meta_reader *r, const char *store, int64_t until_ms, char (*ret_keys)[48],
                         unsigned limit);
