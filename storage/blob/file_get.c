@@ -7,6 +7,7 @@
 #include "file_get.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -19,6 +20,7 @@
 enum {
     PIECE_BYTES = 64 << 10,
     STEP_BYTES = 1 << 20,
+    AT_ONCE_BYTES_MAX = 256 << 10, /* Comparing these checksums costs less than a trip to the pool. */
     AHEAD_BYTES = 4 << 20, /* Pages that were verified much earlier might be read from the disk again. */
 };
 
@@ -229,24 +231,35 @@ void file_get_begin(struct blob_get *g, int fd, enum file_role role)
 
 /* --- without waiting --- */
 
-static bool small_file_matches(int fd, int64_t size, const unsigned char expected[32])
+/* Fails if the kernel would have to wait for the disk. */
+static bool span_matches_now(struct verifier *v, int fd)
 {
-    char bytes[CHECKSUMS_SMALL_BYTES];
-    unsigned char got[32];
+    char piece[PIECE_BYTES];
 
-    if (size > CHECKSUMS_SMALL_BYTES ||
-        preadv2(fd, &(struct iovec){ bytes, (size_t)size }, 1, 0, RWF_NOWAIT) != size)
-        return false;
-    sha256(bytes, (size_t)size, got);
-    return memcmp(got, expected, sizeof got) == 0;
+    for (int64_t at = 0, size; at < v->end; at += size) {
+        size = MIN(PIECE_BYTES, v->end - at);
+        if (preadv2(fd, &(struct iovec){ piece, (size_t)size }, 1, at, RWF_NOWAIT) != size ||
+            !verifier_check_blocks(v, piece, (size_t)size) || !verifier_check_digest(v, piece, (size_t)size))
+            return false;
+    }
+    return true;
 }
 
-bool file_is_verified(int fd, const struct stat *file, const char *key, const unsigned char sha256[32])
+bool file_is_verified(struct blob_store *s, int fd, const struct stat *file, const char *key,
+                      const unsigned char sha256[32])
 {
+    struct verifier v;
+
     if (trust_covers(key, file, 0, file->st_size))
         return true;
-    if (!small_file_matches(fd, file->st_size, sha256))
+    if (file->st_size > AT_ONCE_BYTES_MAX)
         return false;
-    trust_add(key, file, 0, file->st_size);
-    return true;
+    struct blob_get whole = { .store = s, .sha256 = sha256, .size = file->st_size, .length = file->st_size };
+    snprintf(whole.key, sizeof whole.key, "%s", key);
+    bool matches = verifier_init(&v, &whole, VERIFY_QUICKLY) &&
+                   (!v.digester || v.end <= CHECKSUMS_SMALL_BYTES) && span_matches_now(&v, fd);
+    verifier_release(&v);
+    if (matches)
+        trust_add(key, file, 0, file->st_size);
+    return matches;
 }

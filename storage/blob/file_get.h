@@ -19,6 +19,7 @@ void file_get_more(struct file_get *f);
 void file_get_close(struct file_get *f);
 
 /* True if the whole file is known to be right. Verifies a small one if the kernel has it in memory. */
-bool file_is_verified(int fd, const struct stat *file, const char *key, const unsigned char sha256[32]);
+bool file_is_verified(struct blob_store *s, int fd, const struct stat *file, const char *key,
+                      const unsigned char sha256[32]);
 
 #endif

@@ -286,7 +286,7 @@ int blob_open_now(struct blob_store *s, const char *key, int64_t size, const uns
 
     if (fd < 0)
         return -1;
-    if (fstat(fd, &file) != 0 || file.st_size != size || !file_is_verified(fd, &file, key, sha256)) {
+    if (fstat(fd, &file) != 0 || file.st_size != size || !file_is_verified(s, fd, &file, key, sha256)) {
         close(fd);
         return -1;
     }
