@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests whether a folder is the one that the metadata describes (pantera/blob/identity.h).
  *
- * The test needs no file of its own, so it also works for the folders of earlier releases. A current marker is
- * proof. So is the newest object, because markers can fail to be written. Older ones are not enough: a mount
- * point can hide a copy of the folder, or the markers that an earlier release wrote without the volume.
+ * The test needs no file of its own, so it also works for the folders of earlier releases. A current marker
+ * is proof. So is the newest object, because markers can fail to be written. Older ones are not enough: a
+ * mount point can hide a copy of the folder, or the markers that an earlier release wrote without the volume.
  * An adopted folder has neither proof, and gets an empty file among the markers instead.
  *
  * No result is remembered, because a volume can be unmounted at any time. */

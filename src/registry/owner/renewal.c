@@ -39,8 +39,8 @@ enum {
 
 struct renewal {
     struct renewal *next;
-    char id[CLAIM_ID_SIZE];
     char *store_name;
+    char id[CLAIM_ID_SIZE];
     enum claim_subject subject;
     _Atomic uint64_t asked_ms; /* by owner_check; monotonic */
     /* `lock` guards these four. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Bytes in, bytes out, through a real listener, cluster of one and fs store. */
+#include "pantera/registry/identity.h"
 #include "pantera/registry/upkeep.h"
 #include "fx_registry.h"
 
@@ -384,6 +385,18 @@ static void put_many_at_once(void **state)
     assert_int_equal(fx_int(&fx, "SELECT count(*) FROM artifact"), MANY);
 }
 
+/* The API does this when a location gets a new path. */
+static void moved_folder_adopt(struct fx_registry *f)
+{
+    struct blob_identity identity;
+    char moved[100];
+
+    snprintf(moved, sizeof moved, "%s.moved", f->store_dir);
+    storage_identity_get(f->worker.reader, cluster_name(f->worker.cluster), "default", &identity);
+    identity.has_marker = true; /* The second one may come at any moment. */
+    check(folder_adopt(moved, &identity, NULL) == OK);
+}
+
 /* An empty store whose alias points elsewhere now: the next upload goes there, at once, though keys had
  * been reserved for the old place. */
 static void store_is_reopened_when_its_alias_changes(void **state)
@@ -397,6 +410,7 @@ static void store_is_reopened_when_its_alias_changes(void **state)
     assert_int_equal(fx_status(&fx, "DELETE", "before", "", NULL), 204);
     fx_await(&fx, "SELECT count(*) FROM garbage", 0);
     snprintf(moved, sizeof moved, "%s.moved", fx.store_dir);
+    fx_on_loop(&fx, moved_folder_adopt);
     assert_int_equal(fx_propose(&fx, "alias.put",
                                 json_pack("{s:i, s:s, s:{s:s, s:s}}", "repo_id", 0, "name", "default",
                                           "config", "type", "fs", "path", moved)),
