@@ -42,7 +42,8 @@ class History:
         self.repos = [Repository("staging"), Repository("releases")]
         site.create("staging", keep_deleted="365d", write_policy="allow")
         site.create("releases", keep_deleted="365d")  # It rejects versions that clients would confuse.
-        self.cli = Cli(site.folder / "home", f"http://127.0.0.1:{site.node.api_port}").login()
+        url = f"http://127.0.0.1:{site.node.api_port}"
+        self.cli = Cli(site.folder / "home", url, site.node.program).login()
         self.last_command = self.last_deletion = None
         self.faults = []  # The history continues after a wrong run, so that one fault hides no other.
         self.run_retention()

@@ -61,8 +61,9 @@ def tables_of(db):
     names = db.execute("SELECT name FROM sqlite_master WHERE type = 'table' AND name NOT GLOB 'local_*'")
     rows = {name: set(db.execute(f'SELECT * FROM "{name}" WHERE NOT ({ALWAYS_CHANGED.get(name, "false")})'))
             for name, in names.fetchall()}
-    rows["storage_alias"] = {(repo, name, without_credentials(config), *rest)
-                             for repo, name, config, *rest in rows["storage_alias"]}
+    # A restore saves the storages again.
+    rows["storage_alias"] = {(repo, name, without_credentials(config), created, *rest)
+                             for repo, name, config, created, _updated, *rest in rows["storage_alias"]}
     return rows
 
 
