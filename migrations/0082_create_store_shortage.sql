@@ -8,5 +8,6 @@ CREATE TABLE store_shortage (
     after_deletion_id INTEGER NOT NULL,     -- the deletions between the first and the last rejected write
     last_deletion_id INTEGER NOT NULL,
     released_bytes INTEGER NOT NULL DEFAULT 0,
-    released_ms INTEGER NOT NULL DEFAULT 0
+    released_ms INTEGER NOT NULL DEFAULT 0,
+    repo_id INTEGER NOT NULL DEFAULT 0      -- of the last rejected upload
 ) WITHOUT ROWID;

@@ -223,7 +223,7 @@ static void marker_rejected(struct renewal *r, enum err e, const struct why *why
     struct why advice;
 
     if (e == ERR_NO_SPACE || marker_is_waived(all.worker->reader, r->store_name, clock_wall_ms())) {
-        rejection_note(all.worker, r->store_name, WRITER_OTHER, REJECTED_MARKER, 0);
+        rejection_note(all.worker, r->store_name, (struct rejected_writer){ 0 }, REJECTED_MARKER, 0);
         memcpy(r->written, r->claim.marker, sizeof r->written);
         round_finish(r, e, why, true);
         return;

@@ -278,9 +278,10 @@ static void spare_scan(struct periodic_run *run)
 
     r->used_bytes = stores_bytes(run->worker->reader, r->volume_stores);
     r->scope.stores = json_text(&run->arena, json_deep_copy(r->volume_stores));
-    /* A roomy volume rejects only huge uploads. Nobody expects a deletion to be final there. */
-    bool is_short = r->shortage.is_full || !volume_is_roomy(run->worker, r->store);
-    r->scope.short_store = is_short && !r->is_precaution ? r->store : NULL;
+    r->scope.short_store = r->is_precaution ? NULL : r->store;
+    /* A roomy volume rejects only huge uploads, so the users of other repositories know of no shortage. */
+    if (!r->shortage.is_full && volume_is_roomy(run->worker, r->store))
+        r->scope.repo_id = r->shortage.repo_id;
     if (r->shortage.last_deletion_id == ONLY_CACHES) {
         caches_give_way(run);
         return;

@@ -20,7 +20,7 @@ enum { REPEAT_MS = 10000 }; /* for a report that says nothing new */
 struct rejection {
     bool is_noted;
     enum rejection_cause cause;
-    int64_t bytes;
+    int64_t bytes, repo_id;
     int64_t first_deletion_id, last_deletion_id; /* as in struct shortage */
     bool was_before_reset;                       /* Released bytes still took up space. */
 };
@@ -50,7 +50,7 @@ static struct rejection *rejection_of(const char *store)
     return &s->rejection;
 }
 
-void rejection_note(struct worker *w, const char *store, enum rejected_writer writer,
+void rejection_note(struct worker *w, const char *store, struct rejected_writer writer,
                     enum rejection_cause cause, int64_t bytes)
 {
     int64_t deletion_id = deletion_newest_id(w->reader);
@@ -67,10 +67,12 @@ void rejection_note(struct worker *w, const char *store, enum rejected_writer wr
         r->cause = cause;
         r->bytes = bytes;
     }
-    if (writer != WRITER_CACHE && r->first_deletion_id == ONLY_CACHES)
+    if (!writer.is_cache && r->first_deletion_id == ONLY_CACHES)
         r->first_deletion_id = deletion_id;
-    if (writer != WRITER_CACHE)
+    if (!writer.is_cache) {
         r->last_deletion_id = deletion_id;
+        r->repo_id = writer.repo_id;
+    }
     r->was_before_reset = known.released_ms > 0;
     pthread_mutex_unlock(&lock);
 }
@@ -106,7 +108,7 @@ static struct shortage shortage_observe(struct worker *w, const char *name, cons
     bool is_low = volume && disk_lack(volume, 0) > 0;
 
     if (is_low)
-        rejection_note(w, name, WRITER_OTHER, REJECTED_BY_MEASURE, 0);
+        rejection_note(w, name, (struct rejected_writer){ 0 }, REJECTED_BY_MEASURE, 0);
     struct rejection r = rejection_take(name);
     if (!r.is_noted || (r.was_before_reset && known->released_ms == 0))
         return (struct shortage){ 0 };
@@ -114,7 +116,8 @@ static struct shortage shortage_observe(struct worker *w, const char *name, cons
     struct shortage seen = { .is_full = is_low || r.cause == REJECTED_MARKER,
                              .lacking_bytes = r.bytes > 0 ? r.bytes : 1,
                              .after_deletion_id = r.first_deletion_id,
-                             .last_deletion_id = r.last_deletion_id };
+                             .last_deletion_id = r.last_deletion_id,
+                             .repo_id = r.repo_id };
     if (volume && r.cause == REJECTED_BY_MEASURE)
         seen.lacking_bytes = read_cache_shrink(w, volume, disk_lack(volume, r.bytes));
     return seen;
@@ -146,10 +149,10 @@ static json_t *report_make(struct periodic_run *run, const char *name)
     /* An upload that would not even fit into the empty store is the uploader's problem. */
     if (!seen.is_full && seen.lacking_bytes > stores_bytes(w->reader, volume_stores(w, &run->arena, name)))
         return NULL;
-    return json_pack("{s:s, s:I, s:b, s:I, s:I}", "store", name, "lacking_bytes",
+    return json_pack("{s:s, s:I, s:b, s:I, s:I, s:I}", "store", name, "lacking_bytes",
                      (json_int_t)seen.lacking_bytes, "is_full", seen.is_full, "after_deletion_id",
                      (json_int_t)seen.after_deletion_id, "last_deletion_id",
-                     (json_int_t)seen.last_deletion_id);
+                     (json_int_t)seen.last_deletion_id, "repo_id", (json_int_t)seen.repo_id);
 }
 
 struct report_round {

@@ -10,12 +10,12 @@ enum rejection_cause {
     REJECTED_BY_STORE,   /* A write has hit a limit such as a quota, with about `bytes` to go. */
     REJECTED_MARKER,     /* Even an empty object does not fit. */
 };
-enum rejected_writer {
-    WRITER_OTHER,
-    WRITER_CACHE, /* a proxy or a build cache, for whose files only other cached files give way */
+struct rejected_writer {
+    int64_t repo_id; /* 0: the node itself */
+    bool is_cache;   /* a proxy or a build cache, for whose files only other cached files give way */
 };
 /* Call it on the thread of `w`. */
-void rejection_note(struct worker *w, const char *store, enum rejected_writer writer,
+void rejection_note(struct worker *w, const char *store, struct rejected_writer writer,
                     enum rejection_cause cause, int64_t bytes);
 
 /* The names of the stores that share their free space with `store`, including itself. The arena owns them. */

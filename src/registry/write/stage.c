@@ -419,7 +419,7 @@ static struct stage *stage_make(struct worker *w, const struct repo *repo, int64
     s->kinds = kinds | DIGEST_SHA256;
     s->large = large;
     bool is_cache = repository_kind(repo) == REPO_PROXY || repo->settings->build_cache;
-    s->writer = is_cache ? WRITER_CACHE : WRITER_OTHER;
+    s->writer = (struct rejected_writer){ repo->id, is_cache };
     s->wait.home = &w->loop;
     s->wait.done = on_key;
     s->keep_bytes_max = KEEP_BYTES_MAX;

@@ -29,7 +29,7 @@ struct stage {
     struct blob_check twin; /* the object that holds equal bytes already */
     char missing[KEY_SIZE]; /* its key, if the store did not confirm its object; or "" */
     bool has_twin;
-    enum rejected_writer writer;
+    struct rejected_writer writer;
     bool checking;           /* on_twin is still to run */
     bool large;              /* not a document of ours: refused while space is short */
     bool blob_open, touched; /* touched: something may be stored under the key */

@@ -286,6 +286,7 @@ bool deleted_forget(struct txn *t, int64_t repo_id)
 #define CANDIDATES                                                                                           \
     "SELECT id, true FROM deletion WHERE id IN (" SPARE_REPOSITORIES " UNION ALL " SPARE_FILES ") "          \
     "AND id > (SELECT after_deletion_id FROM store_shortage WHERE store = ?1) "                              \
+    "AND (?4 = 0 OR (repo_id = ?4 AND NOT is_of_repository)) "                                               \
     "AND id <= (SELECT last_deletion_id FROM store_shortage WHERE store = ?1) "                              \
     "AND reason <> '" DELETION_OVERWRITE "' UNION "                                                          \
     "SELECT d.id, false FROM deletion_store s CROSS JOIN repository r ON r.id = s.repo_id "                  \
@@ -316,7 +317,7 @@ struct spare_deletion *spare_deletions(struct meta_reader *r, struct arena *a, s
                               "SELECT id, sum(size * (id = last_id)), is_recent "
                               "FROM (SELECT DISTINCT id, blob_id FROM reference) JOIN freed USING (blob_id) "
                               "GROUP BY is_recent, id ORDER BY is_recent, min(last_id), id",
-                              scope.short_store, scope.stores, (int64_t)DELETION_INDEX);
+                              scope.short_store, scope.stores, (int64_t)DELETION_INDEX, scope.repo_id);
 
     while (sql_row(q)) {
         deletions = arena_grow(a, deletions, count, sizeof *deletions);

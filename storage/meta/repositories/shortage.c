@@ -16,8 +16,8 @@ bool shortage_get(struct meta_reader *r, const char *store, struct shortage *ret
 {
     struct sql *q = sql_query(r,
                               "SELECT reported_ms, until_ms, is_full, lacking_bytes, after_deletion_id, "
-                              "last_deletion_id, released_bytes, released_ms FROM store_shortage "
-                              "WHERE store = ?",
+                              "last_deletion_id, released_bytes, released_ms, repo_id "
+                              "FROM store_shortage WHERE store = ?",
                               store);
     bool is_found = sql_row(q);
 
@@ -30,7 +30,8 @@ bool shortage_get(struct meta_reader *r, const char *store, struct shortage *ret
                                   .after_deletion_id = sql_int(q, 4),
                                   .last_deletion_id = sql_int(q, 5),
                                   .released_bytes = sql_int(q, 6),
-                                  .released_ms = sql_int(q, 7) };
+                                  .released_ms = sql_int(q, 7),
+                                  .repo_id = sql_int(q, 8) };
     sql_end(q);
     return is_found;
 }
@@ -69,7 +70,7 @@ bool garbage_waits(struct meta_reader *r, const char *stores, int64_t until_ms)
 void shortage_release(struct txn *t, const char *store, int64_t bytes)
 {
     check(sql_run(t,
-                  "INSERT INTO store_shortage VALUES (?1, 0, 0, 0, 0, 0, 0, ?2, ?3) ON CONFLICT DO UPDATE "
+                  "INSERT INTO store_shortage VALUES (?1, 0, 0, 0, 0, 0, 0, ?2, ?3, 0) ON CONFLICT DO UPDATE "
                   "SET released_bytes = released_bytes + ?2, released_ms = max(released_ms, ?3)",
                   store, bytes, txn_now(t)) == OK);
 }
@@ -95,10 +96,12 @@ enum err op_shortage_report(struct txn *t, const json_t *args, json_t **ret_resu
         s.lacking_bytes = arg_int(args, "lacking_bytes", 0);
         s.until_ms = now_ms + (is_full ? FULL_LASTS_MS : REJECTION_LASTS_MS);
     }
+    if (is_new || !is_minor)
+        s.repo_id = arg_int(args, "repo_id", 0);
     s.reported_ms = s.reported_ms == now_ms ? now_ms + 1 : now_ms;
-    check(sql_run(t, "INSERT OR REPLACE INTO store_shortage VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)", store,
+    check(sql_run(t, "INSERT OR REPLACE INTO store_shortage VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", store,
                   s.reported_ms, s.until_ms, (int64_t)s.is_full, s.lacking_bytes, s.after_deletion_id,
-                  s.last_deletion_id, s.released_bytes, s.released_ms) == OK);
+                  s.last_deletion_id, s.released_bytes, s.released_ms, s.repo_id) == OK);
     return OK;
 }
 

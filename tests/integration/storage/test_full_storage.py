@@ -337,13 +337,14 @@ def test_a_file_that_a_proxy_cannot_store_costs_no_only_copy(on_volume):
     assert len(Deletions(bench.admin, "files").kept()) == 2
 
 
-def test_a_huge_upload_to_a_roomy_volume_costs_no_deletion(on_volume):
+def test_a_huge_upload_to_a_roomy_volume_costs_other_repositories_nothing(on_volume):
     bench = on_volume
-    bench.admin.put("/files/deleted", os.urandom(20 * MIB))
+    bench.repository("file", "other")
+    bench.admin.put("/other/deleted", os.urandom(20 * MIB))
     leave_for_uploads(bench, 40)
     announce(bench, 45 * MIB)
     wait_until("a shortage", lambda: shortage(bench))
-    deletion = delete(bench, "/files/deleted")
+    deletion = delete(bench, "/other/deleted")
     announce(bench, 45 * MIB)
     let_the_leader_answer()
     assert state(bench, deletion) == "kept"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A *shortage*: a store has had no room for a write. All nodes share it, and it outlasts restarts.
  * Not:     what gives way, and when (src/registry/space/relief.c).
- * Ops:     shortage.report {store, lacking_bytes, is_full, after_deletion_id, last_deletion_id}: begins a
- *            shortage, or prolongs it.
+ * Ops:     shortage.report {store, lacking_bytes, is_full, after_deletion_id, last_deletion_id, repo_id}:
+ *            begins a shortage, or prolongs it.
  *          shortage.reset {store}: forgets released bytes that are free, and a shortage that is over.
  * Threads: the reader's. */
 #ifndef PANTERA_META_SHORTAGE_H
@@ -21,6 +21,7 @@ struct shortage {
     /* The deletions that were made between the first and the last rejected write. The writes of caches do
      * not count, so both IDs are ONLY_CACHES until another one is rejected. */
     int64_t after_deletion_id, last_deletion_id;
+    int64_t repo_id; /* of the last rejected upload; or 0 */
     /* Cached and overwritten files that have given way, and that the garbage collector has yet to delete. */
     int64_t released_bytes;
     int64_t released_ms; /* when anything last gave way; 0: nothing has since the last reset */
@@ -38,6 +39,7 @@ struct spare_deletion {
 struct spare_scope {
     const char *stores;      /* for overwrites: a JSON array of names */
     const char *short_store; /* for the deletions that were made during its shortage; NULL: none */
+    int64_t repo_id;         /* limits those to the files of one repository; or 0 */
 };
 /* Oldest first, and recent ones last. Reads all files of the deletions, so never call it on a loop. */
 struct spare_deletion *spare_deletions(struct meta_reader *r, struct arena *a, struct spare_scope scope,
