@@ -310,6 +310,8 @@ void blob_check_end(struct blob_check *c, enum err e, const struct why *why)
 {
     if (e == ERR_NOT_FOUND)
         blob_note_condition(c->store, c->key, BLOB_MISSING);
+    else if (e == OK && !is_suspect(c->store, c->key)) /* It may have been missing. */
+        blob_note_condition(c->store, c->key, BLOB_INTACT);
     c->err = e;
     c->why = why ? *why : (struct why){ "" };
     c->task.run = on_checked;
