@@ -72,8 +72,9 @@ def test_what_a_mount_point_hides_is_no_proof(owner, volume, tmp_path, leftovers
     owner.stop()
     shutil.copytree(volume / leftovers, tmp_path / "hidden" / leftovers)
     owner.start().admin().put("/files/later", b"later")
-    for _ in range(3):
-        wait_marked(volume)
+    seen = set(volume.glob("owners/*"))
+    count = len(seen) + 2
+    wait_until("two later markers", lambda: seen.update(volume.glob("owners/*")) or len(seen) >= count, 60)
     owner.stop()
     volume.rename(tmp_path / "aside")
     (tmp_path / "hidden").rename(volume)

@@ -181,15 +181,16 @@ def test_a_full_bucket_with_a_busy_proxy(make_cluster, rejects_markers):
 
 
 def test_a_node_whose_only_disk_is_full_recovers_by_itself(make_bench, small_disk):
-    """Once the node has used its reserve file, it needs room for that file too."""
-    volume = small_disk(300)
+    """Once the node has used its reserve file, it needs room for that file too. It can count that room
+    twice if it looks between two measurements, so the cache is larger than both."""
+    volume = small_disk(400)
     bench = with_repositories(make_bench(QUICK_GARBAGE | {"home": f"{volume}/data"}))
-    for number in range(20):
+    for number in range(36):
         fetch(bench, f"/{number}", 5 * MIB)
     bench.admin.put("/files/mistake", b"only copy")
     mistake = delete(bench, "/files/mistake")
     leave(volume, 10)
-    wait_until("an eviction", lambda: cached_bytes(bench, "mirror") < 100 * MIB)
+    wait_until("an eviction", lambda: cached_bytes(bench, "mirror") < 180 * MIB)
     wait_until("room", lambda: upload(bench, "/files/new", MIB) == 201)
     assert cached_bytes(bench, "mirror") > 0 and state(bench, mistake) == "kept"
 
