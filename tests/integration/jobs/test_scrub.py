@@ -102,10 +102,15 @@ def test_a_bucket_is_listed_whole_and_read_within_its_budget(make_node, bucket):
     node.stop()
     node.config["scrub"]["bucket_bytes"] = 2 * MIB
     admin = node.start().admin()
+    resumed = max(job["id"] for job in admin.must("GET", "/jobs")["items"])  # It keeps its earlier counts.
     wait_until("a round", lambda: admin.must("GET", "/check")["storages"][0]["verified"], 180)
     assert problems(admin) == {"files/1": "damaged"}
-    scrubs = [job for job in admin.must("GET", "/jobs")["items"] if job["kind"] == "scrub"]
-    assert max(job["progress"].get("objects", 0) for job in scrubs) == 2
+
+    def objects_read():
+        return {job["progress"].get("objects", 0) for job in admin.must("GET", "/jobs")["items"]
+                if job["kind"] == "scrub" and job["id"] > resumed and job["state"] == "done"}
+
+    assert wait_until("a later scrub", objects_read, 120) == {2}
 
 
 def test_the_scrub_gives_old_objects_their_checksums(make_node):
