@@ -32,6 +32,7 @@ LIMITS = ({"older_than": "7d"}, {"unused_for": "7d"}, {"keep_versions": 2}, {"ke
 
 class History:
     overwritable = OVERWRITABLE
+    promotion = "promote"
 
     def __init__(self, site, clock, seed):
         self.site, self.clock, self.random = site, clock, random.Random(f"{site.kind} {seed}")
@@ -181,7 +182,7 @@ class History:
 
     def promote(self, repo):
         name = self.pick(repo)
-        verb = self.random.choice(("copy", "promote"))
+        verb = self.random.choice(("copy", self.promotion))
         self.last_command = functools.partial(self.promote_named, verb, repo, name)
         self.last_command()
 
@@ -198,7 +199,7 @@ class History:
         earlier = target.get(name) or version
         published = min(version.published, earlier.published)
         target.put(name, Version(version.content, published, self.now), self.site.has_images)
-        if verb == "promote" and name in source.versions:
+        if verb == self.promotion and name in source.versions:
             source.remove(name)
         self.last_deletion = None
 
@@ -375,6 +376,7 @@ def test_only_what_was_named_or_selected_is_deleted(make_node, tmp_path, kind, s
 class HistoryWithoutUndo(History):
     """For 0.7.0, which has no records of deletions."""
     overwritable = ()
+    promotion = "move"
 
     def note_deletion(self, repo, removed):
         self.last_deletion = None

@@ -97,7 +97,7 @@ def test_a_bucket_without_ranges_serves_whole_files(admin, store, content):
         return True
 
     store.fault = ignore_range
-    assert admin.repo("GET", "/files/a", headers={"Range": "bytes=1-"}).status == 500
+    assert admin.repo("GET", "/files/a", headers={"Range": f"bytes={MIB}-"}).status == 500
     assert arrives(Download(admin, "/files/a"), content)
 
 
