@@ -203,7 +203,7 @@ static void on_freed(struct http_request *req, json_t *result)
     reply_done(req, 200, json_incref(result));
 }
 
-/* Whoever may delete a version may free it, unless it was promoted. `args` are those of pin.free. */
+/* Freeing needs the delete permission, or an administrator after a promotion. `args` are pin.free's. */
 static enum err deleter_check(struct http_request *req, const json_t *args, struct why *why)
 {
     enum { PINS_MAX = 5000 };

@@ -29,7 +29,7 @@ static struct cache_key key_of(const char *key, const struct stat *file)
     return cache_key_of_text((int64_t)file->st_ino, key);
 }
 
-/* Returns the size of the entry, or 0 if there is none that still applies. */
+/* Returns the entry's size, or 0 if the entry is missing or expired, or the file has changed. */
 static size_t trust_get(const char *key, const struct stat *file, struct trust *ret)
 {
     size_t bytes = shared_cache_get(CACHE_VERIFIED, key_of(key, file), ret, sizeof *ret);

@@ -23,7 +23,7 @@ struct bad_object_row {
     int64_t size, found_ms;
     unsigned char sha256[32];
 };
-/* The one with the next key after `after`, which is "" at first. False: there is none. */
+/* Reads the first bad object whose key follows `after`. Start with "". Returns false at the end. */
 bool bad_object_next(struct meta_reader *r, struct arena *a, const char *after, struct bad_object_row *ret);
 int64_t bad_object_count(struct meta_reader *r); /* at most 100,000 */
 bool bad_objects_exist(struct meta_reader *r);
