@@ -7,6 +7,7 @@
 #include "api/internal.h"
 #include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/json_depth.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/schema.h"
 #include "pantera/base/typed.h"
@@ -38,6 +39,10 @@ static void body_collected(struct http_request *req, char *data, size_t size, en
     struct why why;
     if (e) {
         reply_fail(req, e, NULL);
+        return;
+    }
+    if (json_depth_check(data, size, "the request body", &why) != OK) {
+        reply_fail(req, ERR_BAD_REQUEST, &why);
         return;
     }
     size_t mark = typed_mark(data, size);

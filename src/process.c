@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <malloc.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -21,10 +22,13 @@
 #include <unistd.h>
 
 #include "pantera/base/json.h"
+#include "pantera/base/limits.h"
 #include "pantera/base/log.h"
 #include "pantera/meta.h"
 
 enum { FOR_OTHERS = 077 };
+/* jansson needs about 600 KiB to write the deepest stored value. Only the used part takes memory. */
+#define STACK_BYTES MIB(8)
 
 /* Opens missing standard descriptors. Otherwise the next file that is opened could become
  * descriptor 1 and receive the log. */
@@ -38,11 +42,28 @@ static void open_standard_descriptors(void)
         close(fd);
 }
 
+/* Gives every thread the same stack, whatever `ulimit -s` says. The resource limit applies to the main thread
+ * and to the sandbox's processes. */
+static void stacks_prepare(void)
+{
+    pthread_attr_t attributes;
+    struct rlimit limit;
+
+    check(pthread_attr_init(&attributes) == 0 && pthread_attr_setstacksize(&attributes, STACK_BYTES) == 0 &&
+          pthread_setattr_default_np(&attributes) == 0);
+    pthread_attr_destroy(&attributes);
+    if (getrlimit(RLIMIT_STACK, &limit) == 0 && limit.rlim_cur < STACK_BYTES) {
+        limit.rlim_cur = limit.rlim_max < STACK_BYTES ? limit.rlim_max : STACK_BYTES;
+        setrlimit(RLIMIT_STACK, &limit);
+    }
+}
+
 void process_prepare(void)
 {
     static const int harmless[] = { SIGHUP,    SIGUSR1, SIGUSR2, SIGPIPE, SIGALRM,
                                     SIGVTALRM, SIGPROF, SIGIO,   SIGPWR,  SIGXFSZ };
     json_prepare();
+    stacks_prepare();
     umask(FOR_OTHERS);
     open_standard_descriptors();
     for (size_t i = 0; i < sizeof harmless / sizeof *harmless; i++)

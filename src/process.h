@@ -9,8 +9,8 @@
 
 extern const char panterad_commit[]; /* of the source tree: cmake/commit.sh */
 
-/* Call this first. New files are only for this user, the standard descriptors are open, and signals
- * that are not meant to end the process are ignored. */
+/* Call this first. New files are only for this user, the standard descriptors are open, all threads
+ * get a stack of one size, and signals that are not meant to end the process are ignored. */
 void process_prepare(void);
 /* Raises the limit of open files as far as allowed, and returns freed memory to the system. Without
  * `core_dumps`, prevents core files, which would contain keys and passwords, and access to this

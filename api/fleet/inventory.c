@@ -12,6 +12,7 @@
 #include "api/fleet/fleet.h"
 #include "api/internal.h"
 #include "pantera/base/buf.h"
+#include "pantera/base/json_depth.h"
 #include "pantera/base/schema.h"
 #include "pantera/base/work.h"
 #include "pantera/worker/task.h"
@@ -128,14 +129,17 @@ static enum err report_read(struct inventory_upload *u, const json_t *report, st
 
 static enum err body_read(struct inventory_upload *u, struct why *why)
 {
+    enum err e = json_depth_check(u->body.data, u->body.length, "the request body", why);
     json_error_t error;
-    json_t *report = json_read(u->body.data, u->body.length, JSON_REJECT_DUPLICATES, &error);
 
+    if (e != OK)
+        return e;
+    json_t *report = json_read(u->body.data, u->body.length, JSON_REJECT_DUPLICATES, &error);
     buf_free(&u->body);
     if (!report)
         return fail(why, ERR_BAD_REQUEST, "malformed JSON at line %d, column %d: %s", error.line,
                     error.column, json_error_reason(&error));
-    enum err e = report_check(u, report, why);
+    e = report_check(u, report, why);
     if (e == OK)
         e = report_read(u, report, why);
     json_decref(report);

@@ -10,6 +10,7 @@
 
 #include "pantera/base/budget.h"
 #include "pantera/base/buf.h"
+#include "pantera/base/json_depth.h"
 #include "pantera/base/log.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
@@ -58,6 +59,11 @@ json_t *json_read(const char *data, size_t size, size_t flags, json_error_t *ret
     struct cursor input = cursor_of(data, size);
     struct why why;
 
+    if (json_input_rejects(data, size)) {
+        if (ret_error)
+            *ret_error = (json_error_t){ .text = "too many levels of nesting" };
+        return NULL;
+    }
     budget_begin(size);
     json_t *value = json_load_callback(on_input, &input, flags, ret_error);
     if (budget_end(OK, "the JSON", &why) == OK)
@@ -126,7 +132,7 @@ json_t *json_read_foreign(const char *data, size_t size, size_t flags, json_erro
     size_t n = text_length(data, size);
     bool text;
 
-    if (n == size)
+    if (n == size && !json_text_is_deeper(data, size, JSON_DEPTH_WRAPPED))
         return json_read(data, size, flags, ret_error);
     buf_init(&b, 3 * size + 1);
     for (size_t at = 0; at < size; at += n) {
@@ -137,6 +143,7 @@ json_t *json_read_foreign(const char *data, size_t size, size_t flags, json_erro
         if (n)
             (void)buf_add(&b, REPLACEMENT, 3);
     }
+    (void)json_prune(b.data, b.length, JSON_DEPTH_WRAPPED);
     ret = buf_err(&b) ? NULL : json_read(b.data, b.length, flags, ret_error);
     buf_free(&b);
     return ret;

@@ -3,6 +3,7 @@
  * if the queue was empty. */
 #include "pantera/base/loop.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -61,7 +62,7 @@ static void close_handle(uv_handle_t *handle, void *arg)
         uv_close(handle, NULL);
 }
 
-static void thread_main(void *arg)
+static void *thread_main(void *arg)
 {
     struct start *start = arg;
     struct loop *loop = start->loop;
@@ -74,13 +75,14 @@ static void thread_main(void *arg)
     stall_watch_stop(&stalls);
     uv_walk(&loop->uv, close_handle, NULL);
     uv_run(&loop->uv, UV_RUN_DEFAULT);
+    return NULL;
 }
 
 void loop_start(struct loop *loop, void (*setup)(struct loop *loop, void *arg), void *arg)
 {
     struct start start = { .loop = loop, .setup = setup, .arg = arg };
     uv_sem_init(&start.ready, 0);
-    if (uv_thread_create(&loop->thread, thread_main, &start))
+    if (pthread_create(&loop->thread, NULL, thread_main, &start))
         log_fatal("base", "cannot start the thread '%s'", loop->name);
     uv_sem_wait(&start.ready);
     uv_sem_destroy(&start.ready);
@@ -112,7 +114,7 @@ void loop_stop(struct loop *loop)
 
 void loop_join(struct loop *loop)
 {
-    uv_thread_join(&loop->thread);
+    pthread_join(loop->thread, NULL);
     uv_loop_close(&loop->uv);
     uv_mutex_destroy(&loop->lock);
 }

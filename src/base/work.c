@@ -15,7 +15,6 @@
 #include "pantera/base/resources.h"
 
 #define LARGE_FROM MIB(4)
-#define STACK_BYTES KIB(512)
 /* What a parser is expected to need. Parsed text gets the factor and the cap of its budget (budget.c). */
 #define PARSER_BASE MIB(8)
 #define PARSED_MOST MIB(768)
@@ -152,7 +151,6 @@ static bool thread_start(struct queue *q)
     pthread_t thread;
 
     pthread_attr_init(&attributes);
-    pthread_attr_setstacksize(&attributes, STACK_BYTES);
     pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
     bool started = pthread_create(&thread, &attributes, thread_main, q) == 0;
     pthread_attr_destroy(&attributes);

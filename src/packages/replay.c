@@ -159,6 +159,7 @@ static void upload_begin(struct replay *y, const struct repo *repo)
     const struct stored_file *file = y->upload->file;
 
     y->publication = publication_new(w, repo, y->upload->path, kind);
+    y->publication->is_replay = true;
     y->digests = file->digests;
     y->why.text[0] = 0;
     struct upload *u = &y->publication->upload;

@@ -51,7 +51,10 @@ struct span span_stream_value(struct span_stream *s)
 
     while (peek(s) >= 0) {
         size_t unread = (size_t)(in->end - in->at);
-        size_t size = span_first(in->at, unread, SPAN_DEPTH - s->depth, s->mend);
+        unsigned levels = JSON_DEPTH_WRAPPED - s->depth;
+        size_t size = span_first(in->at, unread, levels, s->mend);
+        if (!size && json_prune(in->at, unread, levels))
+            continue;
         if (size && (size < unread || in->ended)) {
             in->at += size;
             return (struct span){ in->at - size, size };

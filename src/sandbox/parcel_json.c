@@ -3,10 +3,11 @@
 #include <stdlib.h>
 
 #include "pantera/base/json.h"
+#include "pantera/base/json_depth.h"
 #include "src/sandbox/internal.h"
 
-enum { DEPTH_MAX = 2100 }; /* jansson reads 2048 levels, and formats wrap values in a few more */
-enum { VALUE_BYTES = 64 }; /* about the memory of one value, without its text */
+enum { DEPTH_MAX = JSON_DEPTH_STORED + 50 }; /* formats wrap a stored value in a few more levels */
+enum { VALUE_BYTES = 64 };                   /* about the memory of one value, without its text */
 
 static void text_send(struct parcel *p, const char *text, size_t size)
 {

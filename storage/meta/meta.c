@@ -15,6 +15,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/json.h"
+#include "pantera/base/json_depth.h"
 #include "pantera/base/log.h"
 #include "pantera/meta/migrations.h"
 #include "pantera/meta/replay.h"
@@ -287,6 +288,10 @@ enum err meta_batch_run(struct meta *m, const char *op, json_t *args, int64_t no
     if (!run) {
         json_decref(args);
         return fail(why, ERR_NOT_IMPLEMENTED, "operation '%s' is not supported by this version", op);
+    }
+    if (json_is_deeper(args, JSON_DEPTH_WRAPPED)) { /* SQLite's JSON functions could fail, which is fatal. */
+        json_decref(args);
+        return fail(why, ERR_BAD_REQUEST, "the change contains JSON that is nested too deeply to be stored");
     }
     arena_init(&t.arena);
     struct audit_trace trace = { .op = op };

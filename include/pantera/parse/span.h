@@ -12,8 +12,9 @@
 #include <stddef.h>
 
 #include "pantera/base/arena.h"
+#include "pantera/base/json_depth.h"
 
-enum { SPAN_DEPTH = 1024 };
+enum { SPAN_DEPTH = JSON_DEPTH_STORED };
 
 struct span {
     const char *at; /* NULL: no value */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads JSON that is too large for memory. The reader enters the outer objects, and gets each of their
  * members as a validated span (span.h). Only one member is in memory at a time.
+ * Limits:  values with more than JSON_DEPTH_WRAPPED levels are pruned (json_depth.h).
  * Errors:  after invalid JSON, `bad` is set and every call gives nothing. Check span_stream_end once.
  *
  *     struct span_stream s = span_stream_of(&in);

@@ -11,6 +11,7 @@
 
 #include "pantera/auth/configuration.h"
 #include "pantera/base/json.h"
+#include "pantera/base/json_depth.h"
 #include "pantera/base/typed.h"
 #include "pantera/http/call.h"
 #include "pantera/meta/accounts/user.h"
@@ -54,6 +55,8 @@ static enum err keys_read(const struct rule_reader *r)
         return OK;
     const char *text = json_is_string(keys) ? typed_trim(r->arena, json_string_value(keys))
                                             : json_text(r->arena, json_incref(keys));
+    if (json_depth_check(text, strlen(text), "'keys'", r->why) != OK)
+        return ERR_BAD_REQUEST;
     bool good = jwks_parse(text, strlen(text), parsed, NULL) == OK && parsed->count;
     jwks_free(parsed);
     if (!good)

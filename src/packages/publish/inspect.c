@@ -5,6 +5,7 @@
 
 #include "pantera/base/budget.h"
 #include "pantera/base/json.h"
+#include "pantera/base/json_depth.h"
 #include "pantera/sandbox.h"
 #include "src/packages/publish/publication.h"
 
@@ -27,7 +28,10 @@ static enum err inspection_run(void *call, struct why *why)
     budget_begin(file_bytes(u));
     for (unsigned n = 0; n < u->part_count; n++)
         budget_add_input(u->parts[n].size);
-    enum err e = budget_end(i->publication->kind->inspect(u, i->fd, why), "the upload", why);
+    if (!i->publication->is_replay)
+        json_input_begin();
+    enum err e = i->publication->kind->inspect(u, i->fd, why);
+    e = budget_end(json_input_end(e, "the upload", why), "the upload", why);
     check(e || !u->release.entry || (u->package && u->release.version));
     return e;
 }
@@ -79,6 +83,7 @@ static void inspection_arguments(struct parcel *p, void *call)
     if (parcel_arrives(p))
         arena_on_release(parcel_arena(p), arena_dispose, &pub->upload.arena);
     parcel_address(p, &pub->kind);
+    parcel_bool(p, &pub->is_replay);
     config_parcel(p, pub);
     request_parcel(p, &pub->upload);
     if (pub->kind->to_inspect)

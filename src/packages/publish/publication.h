@@ -73,6 +73,7 @@ struct publication {
     json_t *claims; /* {path: enum claim_change}, by upload_claim_part; or NULL */
     json_t *yanks;  /* for commit_yanks; or NULL */
     json_t *edits;  /* for commit_edits; or NULL */
+    bool is_replay; /* of a stored file, which an earlier release may have accepted */
     bool is_compare_paused;
     uint64_t lease_wait_ends_ms; /* monotonic; 0: it has not waited */
     unsigned name_count, link_count, deleted_count, expected_count, tries;

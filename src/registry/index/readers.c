@@ -16,6 +16,8 @@
 #include <sys/stat.h>
 
 #include "pantera/base/budget.h"
+#include "pantera/base/json_depth.h"
+#include "pantera/base/typed.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/targets.h"
 #include "pantera/reply/explain.h"
@@ -111,6 +113,16 @@ static void source_load(struct parcel *p, struct document_source *s)
     s->in_file = false;
 }
 
+/* In the helper, which has its own copy of the text. Streams prune by themselves. */
+static void source_prune(const struct document_source *s)
+{
+    const char *first = s->data + typed_mark(s->data, s->size);
+
+    first += strspn(first, " \t\r\n");
+    if (*first == '{' || *first == '[')
+        (void)json_prune(writable(s->data), s->size, JSON_DEPTH_WRAPPED);
+}
+
 /* A new member of struct document_source must be added here, or formats see it as zero. */
 static void source_parcel(struct parcel *p, struct inputs *in, struct document_source *s)
 {
@@ -135,15 +147,17 @@ static void source_parcel(struct parcel *p, struct inputs *in, struct document_s
     for (unsigned i = 0; i < s->part_count; i++)
         source_parcel(p, in, writable(&s->parts[i]));
     parcel_bool(p, &s->in_file);
-    if (!s->in_file) {
+    if (s->in_file) {
+        parcel_text(p, &s->data);
+        PARCEL_NUMBER(p, s->size);
+        parcel_file(p, &s->fd);
+        if (parcel_arrives(p) && !source_is_streamed(s))
+            source_load(p, s);
+    } else {
         parcel_bytes(p, &s->data, &s->size);
-        return;
     }
-    parcel_text(p, &s->data);
-    PARCEL_NUMBER(p, s->size);
-    parcel_file(p, &s->fd);
-    if (parcel_arrives(p) && !source_is_streamed(s))
-        source_load(p, s);
+    if (parcel_arrives(p) && s->proxied && s->data && !source_is_streamed(s))
+        source_prune(s);
 }
 
 static void inputs_parcel(struct parcel *p, struct inputs *in)
