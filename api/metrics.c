@@ -24,6 +24,7 @@
 #include "pantera/base/work.h"
 #include "pantera/blob.h"
 #include "pantera/cluster/outbox.h"
+#include "pantera/cluster/quarantine.h"
 #include "pantera/http/tls.h"
 #include "pantera/base/json.h"
 #include "pantera/base/metrics.h"
@@ -221,6 +222,7 @@ static void cluster_metrics(struct scrape *s, const struct cluster *cluster)
     metric_set(s, METRIC_CLUSTER_OPERATIONS_TOTAL, f.ops, NULL);
     metric_set(s, METRIC_CLUSTER_SNAPSHOTS_TOTAL, f.snapshots, NULL);
     metric_set(s, METRIC_CLUSTER_ELECTIONS_TOTAL, f.elections, NULL);
+    metric_set(s, METRIC_CLUSTER_QUARANTINED, quarantine_count(cluster), NULL);
     metric_set(s, METRIC_CLUSTER_LEASE_WAITS_TOTAL, f.lease_waits, NULL);
     metric_set(s, METRIC_CLUSTER_REQUESTS_WAITED_TOTAL, SUM(waited[false]), LABELS("refused"));
     metric_set(s, METRIC_CLUSTER_REQUESTS_WAITED_TOTAL, SUM(waited[true]), LABELS("current"));

@@ -14,6 +14,7 @@
 #include "cluster/internal.h"
 #include "cluster/wire.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/crash.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
 #include "pantera/meta/batch.h"
@@ -42,6 +43,7 @@ struct batch {
     const void *changes; /* of the open transaction */
     size_t changes_size;
     struct buf receipts;
+    char suspect[SUSPECT_BYTES]; /* describes the operation that the writer runs */
     bool has_receipts;
     bool is_background;
     atomic_bool is_abandoned; /* its proposals have gone back while the writer was running it */
@@ -266,6 +268,7 @@ static enum entry_kind changeset_kind(const struct cluster *c)
 static void execute_one(const struct batch *b, struct meta *meta, struct outcome *o)
 {
     uint64_t began_us = clock_mono_us();
+    crash_if_planted("op", o->op);
     /* The operation changes its arguments, and it may have to run again in another batch. */
     o->err = meta_batch_run(meta, o->op, json_deep_copy(o->args), b->now_ms, b->key, &o->result, &o->why);
     uint64_t took_us = clock_mono_us() - began_us;
@@ -276,17 +279,30 @@ static void execute_one(const struct batch *b, struct meta *meta, struct outcome
         log_debug("cluster", "%s: %s", o->op, why_text(&o->why, o->err));
 }
 
+/* Returns false if the batch has no room for further receipts. */
+static bool execute_watched(struct batch *b, struct meta *meta, struct outcome *o)
+{
+    operation_suspect(o->op, o->args, b->suspect);
+    o->err = quarantine_refuses(b->cluster, b->suspect, &o->why);
+    if (o->err)
+        return true;
+    crash_watch(b->suspect);
+    execute_one(b, meta, o);
+    bool has_room = o->err || !b->has_receipts || receipt_append(&b->receipts, o->attempt_id, o->result);
+    crash_watch(NULL);
+    return has_room;
+}
+
 static void execute_run(struct cluster *c, struct meta *meta)
 {
     struct batch *b = c->executing;
     meta_batch_begin(meta);
     while (b->executed < b->count && !b->is_abandoned) {
         struct outcome *o = &b->outcomes[b->executed];
-        execute_one(b, meta, o);
+        bool has_room = execute_watched(b, meta, o);
         if (o->err == ERR_TOO_BIG && b->executed > 0)
             break; /* it may fit into an entry of its own */
         b->executed++;
-        bool has_room = o->err || !b->has_receipts || receipt_append(&b->receipts, o->attempt_id, o->result);
         if (!has_room || meta_batch_is_spent(meta))
             break;
     }
@@ -328,22 +344,39 @@ static void execute_done(struct cluster *c)
     }
 }
 
+/* The operation at `culprit` fails, if there is one. The others wait again. */
+static void abandon(struct cluster *c, struct batch *b, unsigned culprit, enum err e, const struct why *why)
+{
+    b->is_abandoned = true;
+    for (unsigned i = b->count; i-- > 0;) {
+        if (i == culprit)
+            proposal_finish(c, b->outcomes[i].proposal, e, why, NULL, 0);
+        else
+            proposal_queue_return(c, b->outcomes[i].proposal);
+    }
+}
+
 void batch_abandon(struct cluster *c)
 {
     struct batch *b = c->executing;
     struct why why;
     if (!b || b->is_abandoned)
         return;
-    b->is_abandoned = true;
     /* The operation that hangs here could do the same to each further leader. */
     unsigned hanging = progress_is_stalled(c) ? atomic_load(&b->executed) : b->count;
     fail(&why, ERR_UNAVAILABLE, "the write timed out and was not saved");
-    for (unsigned i = b->count; i-- > 0;) {
-        if (i == hanging)
-            proposal_finish(c, b->outcomes[i].proposal, ERR_UNAVAILABLE, &why, NULL, 0);
-        else
-            proposal_queue_return(c, b->outcomes[i].proposal);
-    }
+    abandon(c, b, hanging, ERR_UNAVAILABLE, &why);
+}
+
+void batch_crashed(struct cluster *c, const char *suspect)
+{
+    struct batch *b = c->executing;
+    struct why why;
+    if (!b || b->is_abandoned || suspect != b->suspect)
+        return;
+    enum err e = quarantine_refuses(c, suspect, &why);
+    if (e)
+        abandon(c, b, atomic_load(&b->executed), e, &why);
 }
 
 /* False: the proposal is answered, or is no operation. */
@@ -411,6 +444,8 @@ void batch_step(struct cluster *c)
         return; /* a leader that stops leaves waiting operations to the next leader */
     if (!agreement_confirms_leader(c) || agreement_opponent(c) || c->health.outvoted)
         return; /* its rows may be wrong */
+    if (crash_suspect())
+        return; /* its memory may be damaged */
     if (!writer_is_free(c))
         return;
     if (upgrade_is_due(c))

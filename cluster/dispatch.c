@@ -98,6 +98,7 @@ bool frame_received(struct cluster *c, int id, enum frame_type type, const void 
     case FRAME_VERDICT: return verdict_received(c, id, data, size);
     case FRAME_SHIPPED: return outbox_told(c, id, data, size);
     case FRAME_DEPENDENCIES: return dependencies_received(c, id, data, size);
+    case FRAME_CRASHED: return quarantine_told(c, id, data, size);
     case FRAME_REFUSAL:
     case FRAME_STREAM:
     case FRAME_PROBE:

@@ -15,6 +15,7 @@
 #include "cluster/guard/guard.h"
 #include "cluster/health.h"
 #include "cluster/progress.h"
+#include "cluster/quarantine.h"
 #include "cluster/remote.h"
 #include "cluster/writer.h"
 #include "pantera/base/buf.h"
@@ -67,6 +68,7 @@ enum frame_type {
     FRAME_PROBE,        /* As the first frame, it asks whether the node has data (probe.c). */
     FRAME_DEPENDENCIES, /* to every member: which storages and upstreams fail (dependencies.c) */
     FRAME_REFUSAL,      /* Why the receiver is kept out. It may come back on a connection that it dialled. */
+    FRAME_CRASHED,      /* to every peer: the work in which the sender has crashed (quarantine.c) */
 };
 
 struct key_list {
@@ -234,6 +236,7 @@ struct cluster {
     int64_t set_aside_ms; /* constant after the start */
     struct histogram commit_times;
     struct outbox *outbox;
+    struct quarantine quarantine;
     struct stream_route stream_routes[MOST_MEMBERS];
     peer_stream_accept_cb *_Atomic stream_accept;
 
@@ -462,6 +465,8 @@ void batch_step(struct cluster *c);                      /* begins the next batc
 void batch_committed(struct cluster *c, uint64_t index); /* raft has committed our entry */
 bool batch_is_under_way(const struct cluster *c);        /* and can be expected to end */
 void batch_abandon(struct cluster *c); /* the operations that the writer runs go back to the queue */
+/* The same if the writer has crashed in `suspect`, but that operation fails. */
+void batch_crashed(struct cluster *c, const char *suspect);
 bool batch_is_ours(struct cluster *c, uint64_t batch_id);
 void batch_fence_step(struct cluster *c);
 void batch_return_operations(struct cluster *c); /* all that have not run, for the next leader */

@@ -376,6 +376,7 @@ static void expire_queue(struct cluster *c)
 static void on_tick(uv_timer_t *timer)
 {
     struct cluster *c = container_of(timer, struct cluster, tick);
+    quarantine_step(c);
     if (!c->alone) {
         link_dial_all(c);
         waiting_step(c);
@@ -598,6 +599,7 @@ enum err cluster_start(const struct cluster_options *o, struct cluster **ret, st
     c->health.disk = (uint8_t)disk_state(c->disk);
     uv_sem_init(&c->stopped, 0);
     outbox_open(c);
+    quarantine_open(c);
     loop_init(&c->loop, "cluster", -1);
     loop_start(&c->loop, setup, c);
     if (c->start_err) {

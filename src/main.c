@@ -14,6 +14,7 @@
 #include "pantera/auth/loss.h"
 #include "pantera/base/cache.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/crash.h"
 #include "pantera/base/fault.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/endpoint.h"
@@ -579,6 +580,7 @@ static enum err start_cluster(struct program *p, struct why *why)
     if (p->recover)
         return cluster_recover(&o, p->replace_keys, why);
     bool was_used = home_is_used(c);
+    crash_handlers_install();
     enum err e = cluster_start(&o, &p->cluster, why);
     return e == OK ? home_move_follow(c, p->cluster, was_used, why) : e;
 }

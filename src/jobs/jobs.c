@@ -11,10 +11,12 @@
 #include <string.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/crash.h"
 #include "pantera/base/ids.h"
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/base/strbuf.h"
+#include "pantera/cluster/quarantine.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/job.h"
 #include "pantera/meta/secret.h"
@@ -33,11 +35,13 @@ enum {
 static const struct kind {
     const char *name;
     job_fn *run;
+    const char *suspect; /* if it crashes */
 } kinds[] = {
-#define JOB(name) { #name, job_##name },
+#define JOB(name) { #name, job_##name, "the " #name " job" },
 #include "src/jobs/jobs.def"
 #undef JOB
-    { "shipping", job_ship }, /* The shipper gets a thread like a job, but has no row. */
+    /* The shipper gets a thread like a job, but has no row. */
+    { "shipping", job_ship, "the continuous backup" },
 };
 enum { KINDS = sizeof kinds / sizeof *kinds, SHIPPER = KINDS - 1 };
 
@@ -275,6 +279,19 @@ static void report_end(struct job *j, enum err e, const struct why *why)
     (void)job_propose(j, "job.end", args, NULL, NULL); /* if it fails, the job runs again */
 }
 
+static enum err kind_run(const struct kind *kind, struct job *j, struct why *why)
+{
+    enum err e = quarantine_refuses(j->worker.cluster, kind->suspect, why);
+
+    if (e)
+        return e;
+    crash_watch(kind->suspect);
+    crash_if_planted("job", kind->name);
+    e = kind->run(j, why);
+    crash_watch(NULL);
+    return e;
+}
+
 static void job_perform(struct job *j, const struct kind *kind)
 {
     struct why why = { "" };
@@ -285,7 +302,7 @@ static void job_perform(struct job *j, const struct kind *kind)
         return;
     log_info("jobs", "%s (job %lld) started", j->kind, (long long)j->id);
     j->reported_ms = clock_mono_ms();
-    e = load(j, &why) ? kind->run(j, &why) : ERR_INTERNAL;
+    e = load(j, &why) ? kind_run(kind, j, &why) : ERR_INTERNAL;
     if (j->lost)
         log_warn("jobs",
                  "%s (job %lld) stopped on this node: it was canceled, or another node is now the leader",
@@ -308,7 +325,7 @@ static void *thread_main(void *arg)
     if (!j->worker.reader)
         log_error("jobs", "%s: %s", j->kind, why.text);
     else if (kind == SHIPPER)
-        (void)job_ship(j, &why);
+        (void)kind_run(&kinds[kind], j, &why);
     else
         job_perform(j, &kinds[kind]);
     client_free(j->worker.client);
@@ -364,8 +381,14 @@ void shipping_supervise(struct periodic_run *run)
 {
     struct cluster *cluster = run->worker->cluster;
     struct shipping_report last;
+    struct why why;
+    bool is_due = shipping_tick(run->worker, atomic_load(&jobs.running[SHIPPER]));
 
-    if (shipping_tick(run->worker, atomic_load(&jobs.running[SHIPPER])))
+    if (quarantine_refuses(cluster, kinds[SHIPPER].suspect, &why) != OK) {
+        periodic_fail(run, ERR_INTERNAL, &why);
+        return;
+    }
+    if (is_due)
         begin(run->worker, SHIPPER, 0);
     outbox_status(cluster, &last);
     if (!cluster_is_leader(cluster) || last.state == SHIPPING_STARTING)

@@ -10,9 +10,11 @@
 #include <string.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/crash.h"
 #include "pantera/base/fault.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/log.h"
+#include "pantera/cluster/quarantine.h"
 #include "pantera/meta/addition.h"
 #include "pantera/meta/periodic.h"
 
@@ -30,6 +32,7 @@ struct slot {
     struct periodic_run run;
     const struct periodic_row *row;
     struct periodic_state state;
+    char suspect[64]; /* if a step crashes */
     bool is_running, handles_errors;
     periodic_fn *then;                     /* waits for the proposal */
     periodic_fn *deferred;                 /* waits for the next tick */
@@ -181,10 +184,14 @@ static void step_run(struct slot *slot, periodic_fn *step)
 {
     slot->stepped_ms = clock_mono_ms();
     slot->state.hangs = false;
-    if (periodic_may_work(&slot->run))
-        step(&slot->run);
-    else
+    if (!periodic_may_work(&slot->run)) {
         periodic_skip(&slot->run);
+        return;
+    }
+    crash_watch(slot->suspect);
+    crash_if_planted("periodic", slot->row->name);
+    step(&slot->run);
+    crash_watch(NULL);
 }
 
 void periodic_continue(struct periodic_run *run, periodic_fn *then)
@@ -289,7 +296,10 @@ static void run_begin(struct slot *slot, uint64_t now_ms)
     slot->is_running = true;
     runner.running++; /* first, so that periodic_idle cannot miss a run that has missed periodic_stop */
     snprintf(fault_name, sizeof fault_name, "periodic.%s", slot->row->name);
-    if (fault(fault_name))
+    snprintf(slot->suspect, sizeof slot->suspect, "the periodic task '%s'", slot->row->name);
+    if (quarantine_refuses(runner.worker->cluster, slot->suspect, &why) != OK)
+        periodic_fail(&slot->run, ERR_INTERNAL, &why);
+    else if (fault(fault_name))
         periodic_fail(&slot->run, fail(&why, ERR_IO, "simulated failure from the test fault %s", fault_name),
                       &why);
     else

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "pantera/base/crash.h"
 #include "pantera/base/disk.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
@@ -64,12 +65,23 @@ bool connection_is_damaged(sqlite3 *db)
     return expects_fit && primary == SQLITE_ERROR;
 }
 
+/* Another node would not have such an error. */
+static bool connection_has_local_error(sqlite3 *db)
+{
+    int primary = sqlite3_errcode(db) & 0xff;
+
+    return connection_is_damaged(db) || primary == SQLITE_IOERR || primary == SQLITE_FULL ||
+           primary == SQLITE_CANTOPEN || primary == SQLITE_READONLY || primary == SQLITE_BUSY;
+}
+
 void connection_die(sqlite3 *db, const char *what)
 {
     void (*handler)(const char *dir) = atomic_load(&damage_handler);
     const char *path = db ? sqlite3_db_filename(db, "main") : NULL;
     char dir[4096];
 
+    if (connection_has_local_error(db))
+        crash_watch(NULL);
     if (!connection_is_damaged(db) || !path || !text_has_suffix(path, "/" META_FILE))
         log_fatal("storage", "%s: %s (%d)", what, sqlite3_errmsg(db), sqlite3_extended_errcode(db));
     if (!handler)

@@ -200,6 +200,12 @@ groups:
         annotations:
           summary: "the periodic task '{{ $labels.work }}' keeps failing or is stuck"
           description: "Run `pantera job periodic` to see its last error."
+      - alert: PanteraWorkCrashedNode
+        expr: max by (job) (max_over_time(pantera_cluster_quarantined[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "an operation, job or periodic task has crashed a node within the last hour"
+          description: "Search the nodes' logs for 'crashed in', and report the bug."
       - alert: PanteraAgentOffline
         expr: max by (job) (pantera_agents{status="offline"}) > 0
         for: 10m

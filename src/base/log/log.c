@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/crash.h"
 #include "pantera/base/text.h"
 #include "pantera/base/url_mask.h"
 
@@ -197,6 +198,7 @@ void log_fatal(const char *logger, const char *fmt, ...)
     va_end(args);
     put_field(&l, "event.action", "process_end");
     finish(&l);
+    crash_hold();
     log_flush(1000);
     _exit(70); /* EX_SOFTWARE; the supervisor starts the process again */
 }
