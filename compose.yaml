@@ -25,6 +25,7 @@ x-node: &node
 
 x-cluster: &cluster
   PANTERA_NODE_SINGLE_PORT_IF_NEW: "true"
+  PANTERA_MEMORY: 1GiB # Otherwise each of the three nodes would plan with the whole machine.
   PANTERA_CLUSTER_LISTEN: 0.0.0.0:7070
   PANTERA_CLUSTER_PEERS: 1=node-1:7070,2=node-2:7070,3=node-3:7070
   PANTERA_CLUSTER_CA: /certs/ca.pem

@@ -592,7 +592,8 @@ static bool resources_apply(const struct config *config)
         fprintf(stderr, "panterad: meta.memory must be 0 or at least 128MiB\n");
         return false;
     }
-    if (config->memory_bytes) {
+    bool exceeds_limit = resources.memory_limited && config->memory_bytes > resources.memory_bytes;
+    if (config->memory_bytes && !exceeds_limit) {
         resources.memory_bytes = config->memory_bytes;
         resources.memory_limited = true;
     }

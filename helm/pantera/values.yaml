@@ -78,8 +78,8 @@ tls:
   existingSecret: ""
 # Additional settings for `pantera.yml`. You can use any key that goes under `meta`.
 settings: {}
-# The resources of each pod. A node scales its threads and its work to `limits`. Without limits, it assumes that it can use the whole machine.
-resources: {"requests": {"cpu": "250m", "memory": "256Mi"}}
+# The resources of each pod. A node scales its threads and its work to `limits`. Without a memory limit, it plans with the memory request, but with at least 512 MiB. `settings.memory` overrides that.
+resources: {"requests": {"cpu": "250m", "memory": "1Gi"}}
 service:
   type: "ClusterIP"
   annotations: {}

@@ -10,7 +10,7 @@ import pytest
 from chart_rendering import CHART, S3, fixture_render, fixture_template, run_helm, settings  # noqa: F401
 from command_line import Cli
 from helm_kit import sdk  # noqa: F401 (fixture)
-from pantera import ROOT, Node, free_port
+from pantera import ROOT, Node, figure_of, free_port
 
 AZURE = ["storage.type=azure", "storage.account=acme", "storage.container=artifacts"]
 GCS = ["storage.type=gcs", *S3]
@@ -132,6 +132,29 @@ def test_a_folder_is_marked_as_shared(render, claim):
     """Even a single pod is a cluster, which opens no other folder."""
     objects = render("replicas=1", "storage.type=fs", f"storage.existingClaim={claim}")
     assert settings(objects)["storage"]["shared"] is True
+
+
+@pytest.mark.parametrize("values, request_, planned", [
+    ([], "1Gi", "1024MiB"),
+    (["resources.requests.memory=2.5Gi"], "2.5Gi", "2560MiB"),
+    (["resources.requests.memory=3G"], "3G", "2861MiB"),
+    (["resources.requests.memory=2147483648"], "2147483648", "2048MiB"),
+    (["resources.requests.memory=64Mi"], "64Mi", "512MiB"),
+    (["resources.limits.cpu=2"], "1Gi", "1024MiB"),
+    (["resources.limits.memory=4Gi"], "1Gi", None),
+    (["resources.limits.memory=512Mi"], "512Mi", None),
+    (["settings.memory=3GiB"], "1Gi", "3GiB")])
+def test_a_node_plans_with_the_memory_of_its_pod(render, values, request_, planned):
+    """A node finds a limit by itself, but not a request."""
+    objects = render(*values, *S3)
+    node = objects["StatefulSet/r-pantera"]["spec"]["template"]["spec"]["containers"][0]
+    assert str(node["resources"]["requests"]["memory"]) == request_
+    assert settings(objects).get("memory") == planned
+
+
+def test_a_node_accepts_the_planned_memory(render, make_node):
+    node = make_node({"memory": settings(render(*S3))["memory"]})
+    assert figure_of(node.admin(), "pantera_memory_limit_bytes") == 1 << 30
 
 
 def test_only_a_cluster_takes_further_pods(render):

@@ -168,10 +168,40 @@ shared: true {{- /* The chart always forms a cluster, and its only node mounts t
 {{- end }}
 {{- end -}}
 
+{{- /* A Kubernetes quantity, such as 1.5Gi or 500M, in whole MiB. */ -}}
+{{- define "pantera.mebibytes" -}}
+{{- $unit := regexFind "[A-Za-z]*$" (toString .) }}
+{{- $factors := dict "" 1 "m" 0.001 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
+{{- divf (mulf (toString . | trimSuffix $unit) (get $factors $unit)) 1048576 | int64 }}
+{{- end -}}
+
+{{- /* The resources of a node, as JSON. Helm merges the default request into values that only set a limit, and
+Kubernetes rejects a request above the limit. For the same reason, the chart has no default limit. */ -}}
+{{- define "pantera.resources" -}}
+{{- $resources := deepCopy (.Values.resources | default dict) }}
+{{- $limit := ($resources.limits).memory }}
+{{- if and $limit (eq (toString ($resources.requests).memory) "1Gi") }}
+{{- if lt (include "pantera.mebibytes" $limit | int64) 1024 }}{{ $_ := set $resources.requests "memory" $limit }}{{ end }}
+{{- end }}
+{{- toJson $resources }}
+{{- end -}}
+
+{{- /* meta.memory for a pod with a request but no limit, whose node would otherwise plan with the whole machine. It is
+at least the manual's smallest size, because such a pod is allowed to exceed a small request. */ -}}
+{{- define "pantera.plannedMemory" -}}
+{{- $request := ((.Values.resources).requests).memory }}
+{{- if and $request (not ((.Values.resources).limits).memory) }}
+{{- max (include "pantera.mebibytes" $request | int64) 512 }}MiB
+{{- end }}
+{{- end -}}
+
 {{- /* pantera.yml without the members: a new number of nodes is no reason to restart those that run. */ -}}
 {{- define "pantera.settings" -}}
 {{- $cluster := dict "listen" "[::]:7070" "cert" "/etc/pantera/nodes/tls.crt" "key" "/etc/pantera/nodes/tls.key" "ca" "/etc/pantera/nodes/ca.crt" }}
 {{- $meta := dict "home" "/var/lib/pantera/data" "storage" (include "pantera.storage" . | fromYaml) "cluster" $cluster }}
+{{- with include "pantera.plannedMemory" . }}
+{{- $_ := set $meta "memory" . }}
+{{- end }}
 {{- if .Values.singlePort }}
 {{- $_ := set $meta "single_port" true }}
 {{- end }}

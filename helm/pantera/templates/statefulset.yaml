@@ -121,7 +121,7 @@ spec:
             timeoutSeconds: 2
             failureThreshold: 2
           securityContext: {{ include "pantera.containerSecurity" . }}
-          resources: {{ toJson .Values.resources }}
+          resources: {{ include "pantera.resources" . }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/pantera}
             - {name: configuration, mountPath: /etc/pantera/pantera.yml, subPath: pantera.yml}
