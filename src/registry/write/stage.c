@@ -21,6 +21,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/blob.h"
+#include "pantera/meta/artifacts/build_cache.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/registry/ledger.h"
 #include "src/registry/internal.h"
@@ -388,6 +389,8 @@ static void stage_open(struct stage *s, const struct repo *repo)
     if (!store) {
         e = fail(&why, ERR_STORE_DOWN, "the repository's storage '%s' does not exist",
                  repo->storage ? repo->storage : "");
+    } else if (repo->settings->build_cache && s->expected > repo->settings->quota) {
+        e = build_cache_entry_refuses(s->expected, repo->settings->quota, &why);
     } else if (s->limit >= 0 && s->expected > s->limit) {
         e = fail(&why, ERR_TOO_BIG, "the upload exceeds the limit of %lld bytes", (long long)s->limit);
     } else {

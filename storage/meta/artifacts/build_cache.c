@@ -39,6 +39,15 @@ enum err build_cache_check(const json_t *keys, struct why *why)
     return OK;
 }
 
+/* Eviction makes room for an entry afterwards, but this one would displace all others and then itself. */
+enum err build_cache_entry_refuses(int64_t size, int64_t quota, struct why *why)
+{
+    if (size <= quota)
+        return OK;
+    return fail(why, ERR_TOO_BIG, "the file is larger than the build cache's whole quota of %lld bytes",
+                (long long)quota);
+}
+
 enum err build_cache_change_refuses(struct txn *t, int64_t repo_id, const json_t *config, struct why *why)
 {
     bool is_cache = repository_is_build_cache(txn_reader(t), repo_id);

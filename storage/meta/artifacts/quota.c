@@ -46,15 +46,6 @@ static bool adds_content(const json_t *args)
     return !items;
 }
 
-/* Eviction makes room for an entry afterwards, but this one would displace all others and then itself. */
-static enum err entry_size_refuses(int64_t size, int64_t quota, struct why *why)
-{
-    if (size <= quota)
-        return OK;
-    return fail(why, ERR_TOO_BIG, "the file is larger than the build cache's whole quota of %lld bytes",
-                (long long)quota);
-}
-
 enum err quota_refuses(struct txn *t, int64_t repo_id, const json_t *args, int64_t before, struct why *why)
 {
     int64_t used = quota_used(t, repo_id), quota = 0;
@@ -67,7 +58,7 @@ enum err quota_refuses(struct txn *t, int64_t repo_id, const json_t *args, int64
     sql_bind(q, "i", repo_id);
     bool is_exceeded = sql_row(q) && (quota = sql_int(q, 0)) > 0 && used > quota;
     if (is_exceeded && repository_is_build_cache(txn_reader(t), repo_id))
-        e = entry_size_refuses(arg_int(args, "size", used - before), quota, why);
+        e = build_cache_entry_refuses(arg_int(args, "size", used - before), quota, why);
     else if (is_exceeded)
         e = fail_because(why, ERR_NO_SPACE, CAUSE_QUOTA,
                          "repository '%.100s' would exceed its quota of %lld bytes (%lld in use)",

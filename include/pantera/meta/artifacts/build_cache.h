@@ -21,6 +21,8 @@
 bool repository_is_build_cache(struct meta_reader *r, int64_t repo_id);
 /* The rules between the keys of a repository, {"type": ...}. */
 enum err build_cache_check(const json_t *keys, struct why *why);
+/* TOO_BIG: the file is larger than the whole quota. Any thread. */
+enum err build_cache_entry_refuses(int64_t size, int64_t quota, struct why *why);
 /* For repo.put. CONFLICT: the new configuration changes the setting of a repository that has files. */
 struct txn;
 enum err build_cache_change_refuses(struct txn *t, int64_t repo_id, const json_t *config, struct why *why);

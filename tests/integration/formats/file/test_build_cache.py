@@ -4,6 +4,7 @@
 import hashlib
 import os
 import re
+import socket
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -186,8 +187,21 @@ def test_a_full_cache_is_no_warning_and_one_file_cannot_empty_it(bench):
     admin, cache = bench.admin, bench.repository("file", build_cache=True, quota=10)
     admin.put(f"/{cache}/fits", b"0123456789")
     assert admin.repo("PUT", f"/{cache}/huge", b"0123456789!").status == 413
+    assert admin.repo("PUT", f"/{cache}/chunked", iter([b"0123456789!"])).status == 413
     repos = admin.must("GET", "/dashboard/repositories")["items"]
     assert [repo["nearly_full"] for repo in repos if repo["name"] == cache] == [False]
+
+
+@pytest.mark.parametrize("size, status", [(10, b"100"), (11, b"413")])
+def test_a_file_that_exceeds_the_quota_is_rejected_before_it_is_sent(bench, size, status):
+    admin, cache = bench.admin, bench.repository("file", build_cache=True, quota=10)
+    head = (
+        f"PUT /{cache}/entry HTTP/1.1\r\nHost: localhost\r\nAuthorization: {admin.authorization}\r\n"
+        f"Content-Length: {size}\r\nExpect: 100-continue\r\n\r\n"
+    )
+    with socket.create_connection((admin.node.host, admin.node.port), timeout=30) as connection:
+        connection.sendall(head.encode())
+        assert connection.makefile("rb").readline().split()[1] == status
 
 
 def test_blocks_and_read_only_mode_apply_to_entries(bench):
