@@ -66,21 +66,23 @@ static void made_folders_add(struct http_request *req, struct arena *a, struct f
 {
     struct worker *w = worker_of(req);
     const struct repo *repo = registry_repo(w->registry, f->repo);
-    json_t *made = made_folders(w->reader, &req->arena,
-                                repo ? registry_upload_target(w->registry, repo)->id : 0, f->path),
-           *made_ms;
+    int64_t repo_id = repo ? registry_upload_target(w->registry, repo)->id : 0;
     const char *path;
+    json_t *made_ms;
 
+    if (!made_folder_exists(w->reader, repo_id, f->path) || !reach_shows_folder(req->reach, w, repo, f->path))
+        return;
+    f->exists = true;
+    if (f->without_folders)
+        return;
+    json_t *made = made_folders(w->reader, &req->arena, repo_id, f->path, f->deep);
     json_object_foreach (made, path, made_ms) {
         const char *name = path + strlen(f->path) + (path[strlen(f->path)] == '/');
         if (!reach_shows_folder(req->reach, w, repo, path))
             continue;
-        f->exists = true;
-        if (!*name || f->without_folders)
-            continue;
         f->entries = arena_grow(a, f->entries, f->count, sizeof *f->entries);
         f->entries[f->count++] = (struct folder_entry){
-            .name = arena_strndup(a, name, strcspn(name, f->deep ? "" : "/")),
+            .name = arena_strdup(a, name),
             .is_folder = true,
             .modified_ms = json_integer_value(made_ms),
         };

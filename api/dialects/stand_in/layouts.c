@@ -35,8 +35,7 @@ bool layout_has_files_in(struct http_request *req, const struct repo *repo, cons
 
 bool layout_has_folder(struct http_request *req, const struct repo *repo, const char *path)
 {
-    return layout_has_files_in(req, repo, path) ||
-           json_object_size(made_folders(worker_of(req)->reader, &req->arena, repo->id, path));
+    return layout_has_files_in(req, repo, path) || made_folder_exists(worker_of(req)->reader, repo->id, path);
 }
 
 static void stored_send(struct http_request *req, const struct repo *repo, const struct repo *holder,

@@ -4,7 +4,7 @@
  * folders exist only through their files, so a made one is forgotten after a day.
  *
  *   folder.make {repo_id, path}      CONFLICT: there is a file with this path
- *   folder.forget {repo_id, path}    also those below it */
+ *   folder.forget {repo_id, path}    also those below it; → {more} */
 #ifndef PANTERA_META_MADE_FOLDER_H
 #define PANTERA_META_MADE_FOLDER_H
 
@@ -12,7 +12,9 @@
 
 #include "pantera/meta.h"
 
-/* The made folders at and below `path` ("" is the root), as {path: time of creation}. The arena's. */
-json_t *made_folders(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path);
+bool made_folder_exists(struct meta_reader *r, int64_t repo_id, const char *path); /* at or below `path` */
+/* The children of `path` ("" is the root) that were made or lead to a made folder, as {path: time of
+ * creation}. With `is_deep`, the made folders at any depth below `path` instead. The arena's. */
+json_t *made_folders(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path, bool is_deep);
 
 #endif

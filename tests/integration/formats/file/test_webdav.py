@@ -51,6 +51,19 @@ def test_a_folder_of_several_pages_is_listed_completely(bench):
     assert [path for path, _ in find(admin, f"{root}/")[1:]] == [path.removesuffix("file") for path in paths]
 
 
+def test_many_empty_folders_are_listed_and_deleted_completely(bench):
+    admin, root = bench.admin, "/" + bench.repository("file")
+    many = [f"{root}/many/{n:04}/" for n in range(1100)]
+    others = [f"{root}/many-{n}/" for n in range(2)] + [f"{root}/z/"]
+    with ThreadPoolExecutor(8) as pool:
+        assert set(pool.map(lambda path: status(admin, "MKCOL", path), many + others)) == {201}
+
+    assert [path for path, _ in find(admin, f"{root}/many/")[1:]] == many
+    assert {path for path, _ in find(admin, root)[1:]} == {f"{root}/many/", *others}
+    assert status(admin, "DELETE", f"{root}/many/") == 204
+    assert {path for path, _ in find(admin, root)[1:]} == set(others)
+
+
 def test_empty_folders_are_made_and_deleted_but_files_are_never_deleted_with_them(bench):
     admin, root = bench.admin, "/" + bench.repository("file")
     assert [status(admin, "MKCOL", f"{root}/{path}") for path in ("a/b/", "a/b", "a/", "")] == [
