@@ -93,6 +93,11 @@ static bool removal_covers(const struct package_removal *r, const char *path)
     return strcmp(path, r->path) == 0 || (r->tree && strncmp(path, r->path, n) == 0 && path[n] == '/');
 }
 
+bool removal_concerns(const struct releases_edit *edit, const char *path)
+{
+    return removal_covers((const struct package_removal *)edit, path);
+}
+
 /* Does the deletion include a file that the release needs? Then the release goes, with all its files. A
  * release without files goes with the folder that it would have. */
 static bool is_deleted(struct arena *a, const struct package_removal *r, const struct release *release)
@@ -324,7 +329,8 @@ void package_remove(struct http_request *req, const struct repo *repo, const cha
     if (package) {
         struct upload *u = package_change(req, repo, tree ? on_document : done);
         struct package_removal *r = arena_alloc(&u->arena, sizeof *r);
-        r->edit = (struct releases_edit){ model, arena_strdup(&u->arena, package), releases_remove };
+        r->edit = (struct releases_edit){ model, arena_strdup(&u->arena, package), releases_remove,
+                                          removal_concerns };
         r->path = arena_strdup(&u->arena, path);
         r->tree = tree;
         package_model_change(u, &r->edit);

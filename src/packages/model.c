@@ -40,6 +40,15 @@ enum err package_read_releases(const struct package_model *m, struct arena *a, c
     return m->read(ret, data, size, why);
 }
 
+enum err edit_read_releases(const struct releases_edit *edit, struct arena *a, const char *data, size_t size,
+                            struct releases *ret, struct why *why)
+{
+    releases_init(ret, a);
+    ret->package = edit->package;
+    ret->edit = edit;
+    return edit->model->read(ret, data, size, why);
+}
+
 /* Pool thread. The releases have an arena of their own, because a change can run many times. */
 static enum err edit_run(struct upload *u, const char *data, size_t size, struct buf *ret, struct why *why)
 {
@@ -48,7 +57,7 @@ static enum err edit_run(struct upload *u, const char *data, size_t size, struct
     struct arena a;
 
     arena_init(&a);
-    enum err e = package_read_releases(edit->model, &a, edit->package, data, size, &all, why);
+    enum err e = edit_read_releases(edit, &a, data, size, &all, why);
     if (e == OK)
         e = edit->apply(edit, &all, u, why);
     if (e == OK && edit->model->write(&all, ret) != OK)

@@ -278,4 +278,4 @@ static enum err releases_excerpt(const char *data, size_t size, struct tail_exce
     return e;
 }
 
-const struct tail_format releases_tail = { .excerpt = releases_excerpt };
+const struct tail_format releases_tail = { .excerpt = releases_excerpt, .key_bytes = KIB(1) };

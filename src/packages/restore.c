@@ -66,12 +66,19 @@ static void on_committed(struct http_request *req, enum err e, const struct why 
     a->done(req, e, why, &a->result);
 }
 
-static bool comes_back(const struct release_file *file, const struct package_restoring *r)
+bool restoring_concerns(const struct releases_edit *edit, const char *path)
 {
+    const struct package_restoring *r = (const struct package_restoring *)edit;
+
     for (unsigned i = 0; i < r->file_count; i++)
-        if (strcmp(file->path, r->files[i]) == 0)
+        if (strcmp(path, r->files[i]) == 0)
             return true;
     return false;
+}
+
+static bool comes_back(const struct release_file *file, const struct package_restoring *r)
+{
+    return restoring_concerns(&r->edit, file->path);
 }
 
 static bool is_among(const struct release *release, const struct package_restoring *r)
@@ -228,8 +235,7 @@ enum err releases_restore(const struct releases_edit *edit, struct releases *all
 {
     const struct package_restoring *r = (const struct package_restoring *)edit;
     struct releases before;
-    enum err e = package_read_releases(edit->model, all->arena, edit->package, r->before, r->before_size,
-                                       &before, why);
+    enum err e = edit_read_releases(edit, all->arena, r->before, r->before_size, &before, why);
     unsigned present_count = all->count;
 
     for (unsigned i = 0; e == OK && i < before.count; i++) {
@@ -297,16 +303,18 @@ static void restore_commit(struct restore *r)
     req->context = a;
     struct upload *u = package_change(req, repo, on_committed);
     container_of(u, struct publication, upload)->restores_from = r->way->choice;
-    r->restoring = (struct package_restoring){ .edit = { r->model, r->package, releases_restore },
-                                               .rules = type_rules(repo->type),
-                                               .before = r->before.data,
-                                               .before_size = r->before.length,
-                                               .files = r->files,
-                                               .file_count = r->file_count,
-                                               .deleted_ms = r->document.deleted_ms,
-                                               .is_undo = r->way->choice.deletion_id != 0,
-                                               .swaps = r->way->swaps,
-                                               .is_dry_run = r->way->is_dry_run };
+    container_of(u, struct publication, upload)->restored_document_bytes = r->before.length;
+    r->restoring =
+        (struct package_restoring){ .edit = { r->model, r->package, releases_restore, restoring_concerns },
+                                    .rules = type_rules(repo->type),
+                                    .before = r->before.data,
+                                    .before_size = r->before.length,
+                                    .files = r->files,
+                                    .file_count = r->file_count,
+                                    .deleted_ms = r->document.deleted_ms,
+                                    .is_undo = r->way->choice.deletion_id != 0,
+                                    .swaps = r->way->swaps,
+                                    .is_dry_run = r->way->is_dry_run };
     arena_on_release(&u->arena, release_restore, r); /* the change may outlive the request */
     for (unsigned i = 0; i < r->file_count; i++) {
         upload_restore(u, arena_strdup(&u->arena, r->files[i]));

@@ -52,7 +52,6 @@ static void index_again(const char *data, size_t size)
     if (helm_index_read(data, size, &index, NULL))
         return;
     buf_init(&b, 64 << 20);
-    helm_index_sort(index);
     check(!helm_index_write(index, &b));
     check(!helm_index_read(b.data, b.length, &again, NULL));
     check(json_equal(index, again));

@@ -94,7 +94,13 @@ struct releases_edit {
     /* Can call upload_delete and upload_restore. AGAIN: the document stays as it is. */
     enum err (*apply)(const struct releases_edit *edit, struct releases *all, struct upload *u,
                       struct why *why);
+    /* False if `apply` has no use for a release with this file. A catalog leaves such releases in the text of
+     * its document. NULL: `apply` needs all releases. */
+    bool (*concerns)(const struct releases_edit *edit, const char *path);
 };
+/* As package_read_releases, with at least the releases that the edit concerns. */
+enum err edit_read_releases(const struct releases_edit *edit, struct arena *a, const char *data, size_t size,
+                            struct releases *ret, struct why *why);
 /* The document whose `change` applies the releases_edit in u->format. The arena owns it. */
 const struct package_document *model_document(struct arena *a, const struct package_model *m);
 /* As package_change_run, on the loop. `edit` must live as long as u->arena. */
@@ -105,7 +111,8 @@ struct package_removal {
     const char *path;
     bool tree;
 };
-/* The `apply` of a package_removal. NOT_FOUND: the tree has no release. */
+/* The `concerns` and the `apply` of a package_removal. NOT_FOUND: the tree has no release. */
+bool removal_concerns(const struct releases_edit *edit, const char *path);
 enum err releases_remove(const struct releases_edit *edit, struct releases *all, struct upload *u,
                          struct why *why);
 

@@ -66,7 +66,10 @@ struct release {
     bool is_off_latest; /* it was published under another tag than `latest`, such as npm's `next` */
 };
 
-/* The releases of one package. Everything belongs to the arena. */
+struct releases_edit;
+
+/* The releases of one package. Everything belongs to the arena, but `record`, `shared` and `document` can
+ * refer to the text that was read (pantera/parse/folded.h). */
 struct releases {
     struct arena *arena;
     struct release *list; /* in the order of publication */
@@ -77,7 +80,8 @@ struct releases {
     json_t *tags;                 /* {"latest": "1.2.0"} */
     json_t *document;             /* the format's own, so that `write` keeps what `read` has no place for */
     bool proxied;                 /* the document is upstream's: it is read leniently, and never written */
-    json_t *index;                /* private: finds a release by key and variant */
+    const struct releases_edit *edit; /* for which the document is read (model.h) */
+    json_t *index;                    /* private: finds a release by key and variant */
 };
 
 void releases_init(struct releases *all, struct arena *a);

@@ -21,7 +21,9 @@ struct package_restoring {
     bool is_dry_run;
     const char *copied_version; /* if `before` is of another repository (copy.h); else NULL */
 };
-/* The `apply` of a package_restoring: adds the releases of `files`, with their other files and their tags. */
+/* The `concerns` and the `apply` of a package_restoring. It adds the releases of `files`, with their other
+ * files and their tags. */
+bool restoring_concerns(const struct releases_edit *edit, const char *path);
 enum err releases_restore(const struct releases_edit *edit, struct releases *all, struct upload *u,
                           struct why *why);
 

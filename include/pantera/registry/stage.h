@@ -200,6 +200,8 @@ struct registry_update {
     /* If the change adds or extends only the release `key`, `apply` may get an excerpt (tail.h). Or NULL. */
     const struct tail_format *tail;
     const char *key;
+    bool is_upload;     /* TOO_BIG if the document grows beyond what this node can delete from (capacity.h) */
+    size_t input_bytes; /* of other texts that `apply` reads; they add to its budget */
 };
 void registry_update(struct worker *w, const struct repo *repo, const struct registry_update *u);
 

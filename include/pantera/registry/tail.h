@@ -25,7 +25,8 @@ void tail_excerpt_add_key(struct tail_excerpt *x, const char *key);
 struct tail_format { /* static const */
     /* Writes x->text, which may stay empty. Calls tail_excerpt_add_key for each release of the document. */
     enum err (*excerpt)(const char *data, size_t size, struct tail_excerpt *x, struct why *why);
-    size_t keys_max; /* if the format limits the number of releases; otherwise 0 */
+    size_t keys_max;  /* if the format limits the number of releases; otherwise 0 */
+    size_t key_bytes; /* the memory that a deletion needs for each key, besides the text (capacity.h) */
 };
 
 /* Merges a tail into `document`, whose digest the caller must have verified. Does nothing if the tail is

@@ -8,6 +8,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/format.h"
+#include "pantera/parse/folded.h"
 #include "src/formats/common/clients.h"
 
 enum { SUMMARY_MAX = 400, LICENSE_MAX = 120, LINK_BYTES_MAX = 1000, FIELD_MAX = 24, LICENSES_MAX = 8 };
@@ -170,7 +171,7 @@ json_t *format_index_facts(struct arena *a, const char *summary, const json_t *d
 
     arena_init(&c.arena);
     contents_fact(&c, "summary", summary);
-    contents_fact_json(&c, "keywords", json_object_get(document, "keywords"));
+    contents_fact_json(&c, "keywords", json_in(a, folded_parse(json_object_get(document, "keywords"))));
     arena_release(&c.arena);
     return c.facts;
 }

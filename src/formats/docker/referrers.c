@@ -4,13 +4,14 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/parse/folded.h"
 #include "src/formats/docker/docker.h"
 
 static json_t *list_load(const char *data, size_t size, json_t **ret_manifests)
 {
-    json_t *root = data && size ? json_read(data, size, 0, NULL) : NULL;
+    json_t *root = data && size ? folded_read(data, size) : NULL;
 
-    *ret_manifests = oci_parts_of(root).members.json;
+    *ret_manifests = folded_open_member(root, "manifests");
     if (json_is_array(*ret_manifests))
         return root;
     json_decref(root);
@@ -21,11 +22,12 @@ static json_t *list_load(const char *data, size_t size, json_t **ret_manifests)
 
 static enum err list_write(json_t *root, struct buf *ret, struct why *why)
 {
-    enum err e = json_write(ret, root, 0);
+    enum err e = folded_write(ret, root, 0);
 
     json_decref(root);
     return e ? fail(why, ERR_TOO_BIG,
-                    "too many referrers (such as signatures or SBOMs) are attached to this manifest")
+                    "too many referrers (such as signatures or SBOMs) are attached to this manifest. "
+                    "Delete old ones to make room")
              : OK;
 }
 
@@ -35,11 +37,12 @@ static bool list_remove(json_t *manifests, const char *digest)
     bool found = false;
 
     for (size_t i = json_array_size(manifests); i-- > 0;) {
-        const char *has = json_string_value(json_object_get(json_array_get(manifests, i), "digest"));
-        if (has && strcmp(has, digest) == 0) {
+        json_t *listed = folded_get(json_array_get(manifests, i), "digest");
+        if (json_is_string(listed) && strcmp(json_string_value(listed), digest) == 0) {
             json_array_remove(manifests, i);
             found = true;
         }
+        json_decref(listed);
     }
     return found;
 }
@@ -73,6 +76,7 @@ enum err referrers_remove(const char *data, size_t size, const char *digest, str
 struct join {
     json_t *all, *seen; /* seen: an object with the digests as keys */
     const char *type;
+    struct arena arena;
 };
 
 static void join_add(struct join *j, const json_t *list)
@@ -81,32 +85,52 @@ static void join_add(struct join *j, const json_t *list)
     size_t i;
 
     json_array_foreach (list, i, d) {
-        const char *digest = json_string_value(json_object_get(d, "digest"));
-        const char *type = json_string_value(json_object_get(d, "artifactType"));
-        if (!digest || (j->type && (!type || strcmp(type, j->type) != 0)) || json_object_get(j->seen, digest))
+        const char *digest = folded_get_text(&j->arena, d, "digest");
+        if (!*digest || json_object_get(j->seen, digest))
+            continue;
+        if (j->type && strcmp(folded_get_text(&j->arena, d, "artifactType"), j->type) != 0)
             continue;
         json_object_set_new(j->seen, digest, json_true());
         json_array_append(j->all, d);
     }
 }
 
+/* An upstream's list can have several pages, which are stored one after the other. */
+static void join_pages(struct join *j, const struct document_source *s)
+{
+    json_error_t error;
+    json_t *page;
+    size_t at = 0;
+
+    while (at < s->size && (page = json_read(s->data + at, s->size - at, JSON_DISABLE_EOF_CHECK, &error))) {
+        at += (size_t)error.position;
+        join_add(j, oci_parts_of(page).members.json);
+        json_decref(page);
+    }
+}
+
+static void join_hosted(struct join *j, const struct document_source *s)
+{
+    json_t *manifests, *root = list_load(s->data, s->size, &manifests);
+
+    join_add(j, manifests);
+    json_decref(root);
+}
+
 enum err referrers_join(const struct document_source *sources, unsigned count, const char *artifact_type,
                         struct buf *ret, struct why *why)
 {
-    json_t *all, *root = list_load(NULL, 0, &all), *page;
+    json_t *all, *root = list_load(NULL, 0, &all);
     struct join j = { all, json_object(), artifact_type };
-    json_error_t error;
 
+    arena_init(&j.arena);
     for (unsigned i = 0; i < count; i++) {
-        const struct document_source *s = &sources[i];
-        size_t at = 0;
-        while (at < s->size &&
-               (page = json_read(s->data + at, s->size - at, JSON_DISABLE_EOF_CHECK, &error))) {
-            at += (size_t)error.position;
-            join_add(&j, oci_parts_of(page).members.json);
-            json_decref(page);
-        }
+        if (sources[i].proxied)
+            join_pages(&j, &sources[i]);
+        else
+            join_hosted(&j, &sources[i]);
     }
+    arena_release(&j.arena);
     json_decref(j.seen);
     return list_write(root, ret, why);
 }

@@ -35,11 +35,18 @@ const char *helm_prov_file(struct arena *a, const char *text, size_t size, const
 json_t *helm_entry_read(const json_t *theirs);
 /* Parses an index (JSON or YAML). `data` NULL: makes an empty one. UPSTREAM: not an index. */
 MUST_USE enum err helm_index_read(const char *data, size_t size, json_t **ret, struct why *why);
-json_t *helm_index_find(const json_t *index, const char *name, const char *version); /* borrowed; or NULL */
-/* Adds an entry and replaces one with the same name and version. Takes `entry`. */
+/* The same for a hosted index, whose lists and entries stay folded (pantera/parse/folded.h). So `data` must
+ * outlive the result. INTERNAL: the index is damaged. */
+MUST_USE enum err helm_index_open(const char *data, size_t size, json_t **ret, struct why *why);
+/* These two open the chart's list, and return it or one of its entries. Borrowed; or NULL. */
+json_t *helm_index_versions(json_t *index, const char *name);
+json_t *helm_index_find(json_t *index, const char *name, const char *version);
+const char *helm_entry_path(struct arena *a, const json_t *entry); /* of a hosted chart's file; or NULL */
+/* Adds an entry for a version that the chart does not have. */
+void helm_index_add(json_t *index, const char *name, json_t *entry);
+/* Adds a parsed entry and replaces one with the same name and version. Takes `entry`. */
 void helm_index_put(json_t *index, json_t *entry);
-/* Sorts the versions of each chart, highest first. */
-void helm_index_sort(json_t *index);
+/* Sorts the opened lists, highest version first, and leaves out the empty ones. */
 enum err helm_index_write(json_t *index, struct buf *ret);
 #define HELM_INDEX_LIMIT MIB(64)
 

@@ -8,6 +8,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/copy.h"
+#include "pantera/parse/folded.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/write_policy.h"
 #include "pantera/worker/address.h"
@@ -154,16 +155,15 @@ static enum err entry_add(struct upload *u, const char *data, size_t size, struc
 {
     const struct contents *c = u->format;
     json_t *index = NULL;
-    enum err e = helm_index_read(data, size, &index, why);
+    enum err e = helm_index_open(data, size, &index, why);
 
     if (e)
         return e;
     const json_t *known = helm_index_find(index, u->package, u->release.version);
-    if (known && strcmp(text_of(known, "digest"), text_of(c->entry, "digest")) == 0) {
+    if (known && strcmp(folded_get_text(&u->arena, known, "digest"), text_of(c->entry, "digest")) == 0) {
         e = ERR_AGAIN;
     } else {
         helm_index_put(index, json_deep_copy(c->entry)); /* another attempt needs the entry again */
-        helm_index_sort(index);
         e = helm_index_write(index, ret);
     }
     json_decref(index);
@@ -216,7 +216,7 @@ const struct publish helm_provenance = {
 
 static void chart_delete(struct upload *u, const char *path)
 {
-    upload_delete(u, arena_strdup(&u->arena, path), true);
+    upload_delete(u, path, true);
     upload_delete(u, arena_printf(&u->arena, "%s.prov", path), true);
 }
 
@@ -224,12 +224,12 @@ static enum err name_remove(struct upload *u, const char *data, size_t size, str
 {
     const char *name = u->format;
     json_t *index = NULL, *entry;
-    enum err e = helm_index_read(data, size, &index, why);
-    json_t *entries = json_object_get(index, "entries"), *list = json_object_get(entries, name);
+    enum err e = helm_index_open(data, size, &index, why);
+    json_t *entries = json_object_get(index, "entries"), *list = helm_index_versions(index, name);
     size_t i;
 
     json_array_foreach (list, i, entry)
-        chart_delete(u, json_string_value(json_array_get(json_object_get(entry, "urls"), 0)));
+        chart_delete(u, helm_entry_path(&u->arena, entry));
     if (!e)
         e = json_object_del(entries, name) ? ERR_NOT_FOUND : helm_index_write(index, ret);
     json_decref(index);
@@ -288,12 +288,12 @@ static enum err charts_compose(const struct document_request *q, const struct do
     const char *slash = strchr(q->variant, '/');
     const char *name = arena_strndup(q->arena, q->variant, strcspn(q->variant, "/"));
     json_t *index = NULL;
-    enum err e = helm_index_read(sources->data, sources->size, &index, why);
+    enum err e = helm_index_open(sources->data, sources->size, &index, why);
 
     if (e)
         return e;
     json_t *entries = json_object_get(index, "entries"), *versions;
-    const json_t *found = entries;
+    json_t *found = entries;
     const char *chart;
     void *next;
     json_object_foreach_safe (entries, next, chart, versions)
@@ -303,7 +303,8 @@ static enum err charts_compose(const struct document_request *q, const struct do
         found = helm_index_find(index, name, slash + 1);
     else if (*name)
         found = json_object_get(found, name);
-    e = found ? json_write(ret, found, 0) : fail(why, ERR_NOT_FOUND, "chart '%.200s' not found", q->variant);
+    e = found ? folded_write(ret, found, 0)
+              : fail(why, ERR_NOT_FOUND, "chart '%.200s' not found", q->variant);
     answer->content_type = "application/json";
     json_decref(index);
     return e;

@@ -2,13 +2,16 @@
 /* How helm repositories store their packages, and rebuild a lost index (pantera/packages/model.h).
  *
  * One index lists all charts of a repository. Each of its entries is read as a release, with the chart's name
- * in `variant`. */
+ * in `variant`. charts_read takes only those entries out of the document that an edit concerns, and
+ * charts_write puts back the ones that are left. */
 #include "pantera/packages/rebuild.h"
 
 #include <string.h>
 
+#include "pantera/base/budget.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/parse/folded.h"
 #include "pantera/registry/write_policy.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/helm/helm.h"
@@ -31,9 +34,11 @@ static void uploads(struct rebuild *r, struct rebuild_upload *upload)
 
 static void chart_add(struct releases *all, const char *name, json_t *entry)
 {
-    const char *path = json_string_value(json_array_get(json_object_get(entry, "urls"), 0));
-    struct release r = { .version = json_get_text(entry, "version"), .variant = name, .record = entry };
     struct arena *a = all->arena;
+    const char *path = helm_entry_path(a, entry);
+    struct release r = { .version = folded_get_text(a, entry, "version"),
+                         .variant = arena_strdup(a, name),
+                         .record = json_in(a, json_incref(entry)) };
 
     if (path) {
         release_add_file(&r, a, &(struct release_file){ .path = path });
@@ -43,31 +48,53 @@ static void chart_add(struct releases *all, const char *name, json_t *entry)
     releases_add(all, &r);
 }
 
-static enum err charts_read(struct releases *all, const char *data, size_t size, struct why *why)
+static bool is_concerned(const struct releases_edit *edit, const json_t *entry, struct arena *scratch)
 {
-    enum err e = helm_index_read(data, size, &all->document, why);
-    json_t *entries = json_object_get(json_in(all->arena, all->document), "entries"), *list, *entry;
-    const char *name;
+    if (!edit || !edit->concerns)
+        return true;
+    arena_reset(scratch);
+    const char *path = helm_entry_path(scratch, entry);
+    return !path || edit->concerns(edit, path) ||
+           edit->concerns(edit, arena_printf(scratch, "%s.prov", path));
+}
+
+/* A list that loses no entry stays folded. */
+static void versions_take(struct releases *all, json_t *entries, const char *name, struct arena *scratch)
+{
+    json_t *list = folded_open(json_object_get(entries, name)), *others = json_array(), *entry;
     size_t i;
 
-    json_object_foreach (entries, name, list)
-        json_array_foreach (list, i, entry)
+    json_array_foreach (list, i, entry) {
+        if (budget_spent())
+            break;
+        if (is_concerned(all->edit, entry, scratch))
             chart_add(all, name, entry);
+        else
+            json_array_append(others, entry);
+    }
+    if (json_array_size(others) < json_array_size(list))
+        json_object_set(entries, name, others);
+    json_decref(others);
+    json_decref(list);
+}
+
+static enum err charts_read(struct releases *all, const char *data, size_t size, struct why *why)
+{
+    enum err e = helm_index_open(data, size, &all->document, why);
+    json_t *entries = json_object_get(json_in(all->arena, all->document), "entries");
+    struct arena scratch;
+
+    arena_init(&scratch);
+    for (void *at = json_object_iter(entries); at; at = json_object_iter_next(entries, at))
+        versions_take(all, entries, json_object_iter_key(at), &scratch);
+    arena_release(&scratch);
     return e;
 }
 
 static enum err charts_write(const struct releases *all, struct buf *ret)
 {
-    json_t *entries = json_object();
-
-    for (unsigned i = 0; i < all->count; i++) {
-        const struct release *r = &all->list[i];
-        if (!json_object_get(entries, r->variant))
-            json_object_set_new(entries, r->variant, json_array());
-        json_array_append(json_object_get(entries, r->variant), r->record);
-    }
-    json_object_set_new(all->document, "entries", entries);
-    helm_index_sort(all->document);
+    for (unsigned i = 0; i < all->count; i++)
+        helm_index_add(all->document, all->list[i].variant, all->list[i].record);
     return helm_index_write(all->document, ret);
 }
 

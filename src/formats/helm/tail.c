@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/parse/folded.h"
 #include "src/formats/common/json_tail.h"
 #include "src/formats/helm/helm.h"
 
@@ -18,29 +19,39 @@ const char *helm_tail_key(struct arena *a, const char *name, const char *version
     return arena_printf(a, "%s %s", name, version);
 }
 
-static enum err index_excerpt(const char *data, size_t size, struct tail_excerpt *x, struct why *why)
+/* Notes the keys of a chart's versions, and adds the version that the upload changes to `kept`. */
+static void versions_excerpt(const char *name, json_t *folded, struct tail_excerpt *x, json_t *kept)
 {
-    json_t *index, *list, *chart;
-    const char *name;
+    json_t *list = folded_open(folded), *chart;
     struct arena a;
     size_t i;
-    enum err e = helm_index_read(data, size, &index, why);
+
+    arena_init(&a);
+    json_array_foreach (list, i, chart) {
+        arena_reset(&a);
+        const char *key = helm_tail_key(&a, name, folded_get_text(&a, chart, "version"));
+        tail_excerpt_add_key(x, key);
+        if (strcmp(key, x->key) == 0)
+            json_object_set_new(kept, name, json_pack("[O]", chart));
+    }
+    arena_release(&a);
+    json_decref(list);
+}
+
+static enum err index_excerpt(const char *data, size_t size, struct tail_excerpt *x, struct why *why)
+{
+    json_t *index, *list;
+    const char *name;
+    enum err e = helm_index_open(data, size, &index, why);
 
     if (e != OK)
         return e;
-    arena_init(&a);
     json_t *kept = json_object();
     json_object_foreach (json_object_get(index, "entries"), name, list)
-        json_array_foreach (list, i, chart) {
-            const char *key = helm_tail_key(&a, name, json_get_text(chart, "version"));
-            tail_excerpt_add_key(x, key);
-            if (strcmp(key, x->key) == 0)
-                json_object_set_new(kept, name, json_pack("[O]", chart));
-        }
+        versions_excerpt(name, list, x, kept);
     json_object_set_new(index, "entries", kept);
-    (void)json_write(&x->text, index, 0);
+    (void)folded_write(&x->text, index, 0);
     json_decref(index);
-    arena_release(&a);
     return OK;
 }
 

@@ -7,6 +7,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/packages/model.h"
+#include "pantera/parse/folded.h"
 #include "pantera/reply.h"
 #include "src/formats/npm/npm.h"
 
@@ -179,7 +180,7 @@ static json_t *deprecations_of(struct arena *a, json_t *doc)
     const char *version;
 
     json_object_foreach (json_object_get(doc, "versions"), version, manifest)
-        json_object_set(messages, version, json_object_get(manifest, "deprecated"));
+        json_object_set_new(messages, version, folded_get(manifest, "deprecated"));
     return messages;
 }
 
@@ -189,10 +190,11 @@ static void deprecations_describe(struct upload *u, json_t *doc, const json_t *o
     json_t *manifest;
 
     json_object_foreach (json_object_get(doc, "versions"), version, manifest) {
-        const json_t *old = json_object_get(old_messages, version),
-                     *message = json_object_get(manifest, "deprecated");
+        const json_t *old = json_object_get(old_messages, version);
+        json_t *message = folded_get(manifest, "deprecated");
         if ((old || message) && !json_equal(old, message))
             upload_describe(u, message ? "version.deprecate" : "version.undeprecate", version, NULL);
+        json_decref(message);
     }
 }
 

@@ -14,6 +14,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/parse/folded.h"
 #include "src/formats/common/semver.h"
 #include "src/formats/npm/names.h"
 
@@ -34,7 +35,7 @@ char *npm_time_text(int64_t ms, char ret[32])
 
 static json_t *object_of(json_t *doc, const char *key)
 {
-    json_t *o = json_object_get(doc, key);
+    json_t *o = folded_open_member(doc, key);
 
     if (!json_is_object(o)) {
         o = json_object();
@@ -45,7 +46,7 @@ static json_t *object_of(json_t *doc, const char *key)
 
 enum err npm_doc_load(const char *package, const char *data, size_t size, json_t **ret, struct why *why)
 {
-    json_t *doc = data ? json_read(data, size, JSON_ALLOW_NUL, NULL) : json_object();
+    json_t *doc = data ? folded_read(data, size) : json_object();
 
     if (!json_is_object(doc)) {
         json_decref(doc);
@@ -56,8 +57,14 @@ enum err npm_doc_load(const char *package, const char *data, size_t size, json_t
     object_of(doc, "dist-tags");
     object_of(doc, "versions");
     object_of(doc, "time");
+    json_object_set_new(doc, "_moved", folded_parse(json_object_get(doc, "_moved")));
     *ret = doc;
     return OK;
+}
+
+json_t *npm_doc_open(json_t *doc, const char *version)
+{
+    return folded_open_member(json_object_get(doc, "versions"), version);
 }
 
 enum err npm_doc_store(json_t *doc, int64_t now_ms, struct buf *ret, struct why *why)
@@ -75,7 +82,7 @@ enum err npm_doc_store(json_t *doc, int64_t now_ms, struct buf *ret, struct why 
     json_object_set_new(times, "modified", json_string(text));
     if (!json_object_get(times, "created"))
         json_object_set_new(times, "created", json_string(text));
-    if (json_write(ret, doc, 0))
+    if (folded_write(ret, doc, 0))
         return fail(why, ERR_TOO_BIG, "the package metadata would exceed %zu bytes", ret->limit);
     return OK;
 }
@@ -201,10 +208,10 @@ static void describe(json_t *doc, const struct npm_release *r)
         json_object_set_new(doc, "maintainers", json_pack("[{s:s, s:s}]", "name", r->user, "email", ""));
 }
 
-static bool is_same(const json_t *manifest, const struct npm_release *r)
+static bool is_same(json_t *manifest, const struct npm_release *r)
 {
     json_t *dist = dist_new(r);
-    bool same = json_equal(json_object_get(json_object_get(manifest, "dist"), "integrity"),
+    bool same = json_equal(json_object_get(folded_open_member(manifest, "dist"), "integrity"),
                            json_object_get(dist, "integrity"));
 
     json_decref(dist);
@@ -248,7 +255,7 @@ enum err npm_doc_publish(json_t *doc, const struct npm_release *r, struct why *w
     bool is_first = json_object_size(versions) == 0 && !json_object_get(object_of(doc, "time"), "created");
     char text[32];
 
-    if (is_same(json_object_get(versions, r->version), r) && (r->moved || !asks_for_new_tag(doc, r)))
+    if (is_same(npm_doc_open(doc, r->version), r) && (r->moved || !asks_for_new_tag(doc, r)))
         return ERR_AGAIN;
     if (json_object_get(versions, r->version))
         return fail(why, ERR_CONFLICT, "you cannot publish over the previously published versions: %s",
@@ -303,21 +310,23 @@ const char *npm_doc_newest(const json_t *doc, const char *limit)
     return older ? older : latest;
 }
 
-const char *npm_doc_channel(const json_t *doc, const char *version)
+bool npm_doc_is_off_latest(const json_t *doc, const char *version)
 {
-    const json_t *manifest = json_object_get(json_object_get(doc, "versions"), version);
-    const char *channel = json_get_text(manifest, NPM_CHANNEL), *tag;
+    json_t *channel = folded_get(json_object_get(json_object_get(doc, "versions"), version), NPM_CHANNEL);
+    bool has_channel = json_is_string(channel) && *json_string_value(channel);
     json_t *tags = json_object_get(doc, "dist-tags"), *tagged;
+    const char *tag;
 
-    if (*channel)
-        return channel;
+    json_decref(channel);
+    if (has_channel)
+        return true;
     /* Upstreams and earlier releases leave no note, so a tag that is ahead of `latest` must tell. */
     const char *latest = json_get_text(tags, "latest");
     json_object_foreach (tags, tag, tagged)
         if (json_is_string(tagged) && strcmp(json_string_value(tagged), version) == 0 &&
             (!npm_version_valid(latest) || npm_version_compare(version, latest) > 0))
-            return tag;
-    return NULL;
+            return true;
+    return false;
 }
 
 json_t *npm_doc_stand_in(const json_t *doc, const char *limit)
@@ -326,7 +335,7 @@ json_t *npm_doc_stand_in(const json_t *doc, const char *limit)
     const char *version;
 
     json_object_foreach (json_object_get(doc, "versions"), version, manifest)
-        if (npm_version_valid(version) && !npm_doc_channel(doc, version))
+        if (npm_version_valid(version) && !npm_doc_is_off_latest(doc, version))
             json_object_set(versions, version, manifest);
     json_t *stand_in = json_string(npm_doc_newest(candidates, limit));
     json_decref(candidates);
@@ -358,7 +367,7 @@ enum err npm_doc_tag(json_t *doc, const char *tag, const char *version, struct w
         return fail_because(why, ERR_NOT_FOUND, CAUSE_VERSION_MISSING, "version not found: %.100s", version);
     json_object_set_new(tags, tag, json_string(version));
     if (strcmp(tag, "latest") == 0)
-        json_object_del(json_object_get(json_object_get(doc, "versions"), version), NPM_CHANNEL);
+        json_object_del(npm_doc_open(doc, version), NPM_CHANNEL);
     return OK;
 }
 
@@ -403,20 +412,27 @@ static enum err remove_missing(json_t *doc, const json_t *wanted, bool may_remov
     return e;
 }
 
+/* `message` NULL: the version is not deprecated. Opens the manifest only if it changes. */
+static void deprecation_set(json_t *doc, const char *version, json_t *message)
+{
+    json_t *old = folded_get(json_object_get(json_object_get(doc, "versions"), version), "deprecated");
+
+    if (message && !json_equal(old, message))
+        json_object_set(npm_doc_open(doc, version), "deprecated", message);
+    else if (!message && old)
+        json_object_del(npm_doc_open(doc, version), "deprecated");
+    json_decref(old);
+}
+
 static void take_deprecations(json_t *doc, const json_t *wanted)
 {
-    json_t *ours, *said;
     const char *version;
+    json_t *theirs;
 
-    json_object_foreach (object_of(doc, "versions"), version, ours) {
-        const json_t *theirs = json_object_get(json_object_get(wanted, "versions"), version);
-        if (!theirs)
-            continue;
-        said = json_object_get(theirs, "deprecated");
-        if (json_is_true(said) || (json_is_string(said) && json_string_length(said)))
-            json_object_set(ours, "deprecated", said);
-        else
-            json_object_del(ours, "deprecated");
+    json_object_foreach (json_object_get(wanted, "versions"), version, theirs) {
+        json_t *said = json_object_get(theirs, "deprecated");
+        bool is_deprecated = json_is_true(said) || json_string_length(said) > 0;
+        deprecation_set(doc, version, is_deprecated ? said : NULL);
     }
 }
 

@@ -16,8 +16,11 @@
 #define NPM_DOCUMENT_LIMIT ((size_t)64 << 20)
 enum { NPM_VERSIONS = 20000 }; /* of one package */
 
-/* `data` NULL: makes an empty document. ERR_IO: the stored document is damaged. */
+/* `data` NULL: makes an empty document. The manifests stay folded (pantera/parse/folded.h), so `data` must
+ * outlive the document. ERR_IO: the stored document is damaged. */
 enum err npm_doc_load(const char *package, const char *data, size_t size, json_t **ret, struct why *why);
+/* The manifest of a version, opened for a change. Borrowed; or NULL. */
+json_t *npm_doc_open(json_t *doc, const char *version);
 /* Increments _rev, sets the time and writes the document. Writes nothing if the package has no
  * versions and expects none (npm_doc_move). */
 enum err npm_doc_store(json_t *doc, int64_t now_ms, struct buf *ret, struct why *why);
@@ -73,8 +76,8 @@ const char *npm_doc_newest(const json_t *doc, const char *limit);
 /* A version that was published under another tag than `latest` has that tag in this member of its manifest,
  * until somebody makes it the latest version. The server never does that by itself. */
 #define NPM_CHANNEL "_publishedTag"
-/* That tag, or NULL if the version may become `latest`. */
-const char *npm_doc_channel(const json_t *doc, const char *version);
+/* False if the version may become `latest`. */
+bool npm_doc_is_off_latest(const json_t *doc, const char *version);
 /* The version that takes over `latest` from `limit`: npm_doc_newest among those without a channel. Returns a
  * new string, or NULL if there is none. */
 json_t *npm_doc_stand_in(const json_t *doc, const char *limit);

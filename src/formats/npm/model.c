@@ -9,6 +9,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/parse/folded.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/npm/npm.h"
 
@@ -38,15 +39,18 @@ static const char *text_or_null(const json_t *object, const char *name)
 static void manifest_add(struct releases *all, const char *version, json_t *manifest)
 {
     struct arena *a = all->arena;
+    const char *reason = folded_get_text(a, manifest, "deprecated");
     struct release r = { .version = arena_strdup(a, version),
                          .released_ms =
                              rfc3339_ms(json_get_text(json_object_get(all->document, "time"), version)),
-                         .reason = text_or_null(manifest, "deprecated"),
-                         .is_off_latest = npm_doc_channel(all->document, version) != NULL,
+                         .reason = *reason ? reason : NULL,
+                         .is_off_latest = npm_doc_is_off_latest(all->document, version),
                          .record = manifest,
                          .shared = all->document };
-    bool is_attested = json_object_get(json_object_get(manifest, "dist"), "attestations") != NULL;
+    json_t *dist = folded_get(manifest, "dist");
+    bool is_attested = folded_has(dist, "attestations");
 
+    json_decref(dist);
     r.state = r.reason ? RELEASE_DEPRECATED : RELEASE_LISTED;
     if (!all->proxied) {
         release_add_file(&r, a, &(struct release_file){ .path = npm_tarball_path(a, all->package, version) });

@@ -33,8 +33,7 @@ static void settle(json_t *doc, const char *version)
     void *next;
 
     if (json_object_get(said, "deprecated"))
-        json_object_set(json_object_get(json_object_get(doc, "versions"), version), "deprecated",
-                        json_object_get(said, "deprecated"));
+        json_object_set(npm_doc_open(doc, version), "deprecated", json_object_get(said, "deprecated"));
     if (json_object_get(said, "time"))
         json_object_set(object_in(doc, "time"), version, json_object_get(said, "time"));
     json_object_foreach_safe (tags, next, tag, value)

@@ -8,6 +8,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/parse/folded.h"
 #include "src/formats/npm/npm.h"
 
 #define KINDS (DIGEST_SHA1 | DIGEST_SHA512)
@@ -188,12 +189,47 @@ static enum err release_read(const json_t *body, struct npm_release *r, struct w
     return dependencies_check(r->manifest, why);
 }
 
+static void member_keep(json_t *to, const json_t *from, const char *key)
+{
+    json_t *member = folded_get(from, key);
+
+    json_object_set_new(to, key, folded_parse(member));
+    json_decref(member);
+}
+
+/* To delete or deprecate one version, a client sends all manifests back. This parses only the members that
+ * npm_doc_replace reads. */
+static enum err edited_document_read(struct upload *u, json_t **ret, struct why *why)
+{
+    struct span_walk walk;
+    const char *version;
+    json_t *manifest;
+
+    if (!u->part_count || !span_read_object(u->parts->data, u->parts->size, &walk) ||
+        strstr(u->parts->data, "\\u0000"))
+        return upload_json(u, "", ret, why); /* repairs invalid text, or explains the error */
+    json_t *body = json_in(&u->arena, folded_read(u->parts->data, u->parts->size));
+    json_t *versions = folded_open_member(body, "versions");
+
+    *ret = json_in(&u->arena, json_object());
+    member_keep(*ret, body, "_rev");
+    member_keep(*ret, body, "maintainers");
+    if (json_is_object(versions))
+        json_object_set(*ret, "versions", versions);
+    json_object_foreach (versions, version, manifest) {
+        json_t *kept = json_object();
+        member_keep(kept, manifest, "deprecated");
+        json_object_set_new(versions, version, kept);
+    }
+    return OK;
+}
+
 static enum err document_inspect(struct upload *u, int fd, struct why *why)
 {
     struct npm_release r = { 0 };
     struct npm_path path;
     json_t *body, *manifest;
-    enum err e = upload_json(u, "", &body, why);
+    enum err e = fd < 0 ? edited_document_read(u, &body, why) : upload_json(u, "", &body, why);
 
     if (e)
         return e;

@@ -7,6 +7,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/package.h"
+#include "pantera/parse/folded.h"
 #include "pantera/registry/denied.h"
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/npm.h"
@@ -36,17 +37,19 @@ static json_t *describe(const struct releases *all)
     const char *latest = json_string_value(json_object_get(all->tags, "latest"));
     const json_t *version = json_object_get(json_object_get(doc, "versions"), latest ? latest : "");
     const char *date = json_string_value(json_object_get(json_object_get(doc, "time"), latest ? latest : ""));
-    const char *user = json_string_value(json_object_get(json_object_get(version, "_npmUser"), "name"));
+    const char *user =
+        folded_get_text(all->arena, json_in(all->arena, folded_get(version, "_npmUser")), "name");
+    json_t *maintainers = json_in(all->arena, folded_parse(json_object_get(doc, "maintainers")));
     json_t *p;
 
     if (!version)
         return NULL;
     p = json_pack("{s:s, s:s, s:{}, s:o, s:s, s:{s:s}}", "name", name, "version", latest, "links",
-                  "maintainers", people(json_object_get(doc, "maintainers")), "date", date ? date : "",
-                  "publisher", "username", user ? user : "");
+                  "maintainers", people(maintainers), "date", date ? date : "", "publisher", "username",
+                  user);
     for (unsigned i = 0; i < sizeof keys / sizeof *keys; i++)
         if (json_object_get(doc, keys[i]))
-            json_object_set(p, keys[i], json_object_get(doc, keys[i]));
+            json_object_set_new(p, keys[i], folded_parse(json_object_get(doc, keys[i])));
     if (*name == '@')
         json_object_set_new(p, "scope", json_stringn(name + 1, strcspn(name + 1, "/")));
     return json_pack("{s:o, s:{s:f, s:{s:f, s:f, s:f}}, s:f}", "package", p, "score", "final", 1.0, "detail",

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/parse/folded.h"
 #include "src/formats/common/json_tail.h"
 #include "src/formats/npm/npm.h"
 
@@ -21,8 +22,8 @@ static json_t *members_pick(const json_t *object, const char *const *names)
 
 static enum err packument_excerpt(const char *data, size_t size, struct tail_excerpt *x, struct why *why)
 {
-    json_t *doc = json_read(data, size, JSON_ALLOW_NUL, NULL), *manifest;
-    json_t *versions = json_object_get(doc, "versions");
+    json_t *doc = folded_read(data, size), *manifest;
+    json_t *versions = folded_open_member(doc, "versions");
     const char *version;
 
     if (!json_is_object(versions)) {
@@ -34,14 +35,16 @@ static enum err packument_excerpt(const char *data, size_t size, struct tail_exc
     json_object_set_new(doc, "versions", members_pick(versions, (const char *const[]){ x->key, NULL }));
     json_object_set_new(
         doc, "time",
-        members_pick(json_object_get(doc, "time"), (const char *const[]){ "created", x->key, NULL }));
+        members_pick(folded_open_member(doc, "time"), (const char *const[]){ "created", x->key, NULL }));
     json_object_del(doc, MOVED);
-    (void)json_write(&x->text, doc, 0);
+    (void)folded_write(&x->text, doc, 0);
     json_decref(doc);
     return OK;
 }
 
-const struct tail_format npm_tail = { .excerpt = packument_excerpt, .keys_max = NPM_VERSIONS };
+const struct tail_format npm_tail = { .excerpt = packument_excerpt,
+                                      .keys_max = NPM_VERSIONS,
+                                      .key_bytes = KIB(2) };
 
 static void packument_merge(const struct json_tail *tail, struct buf *out)
 {

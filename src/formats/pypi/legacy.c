@@ -7,6 +7,7 @@
 #include "pantera/base/text.h"
 #include "pantera/format.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/parse/folded.h"
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/page.h"
 
@@ -94,7 +95,7 @@ enum err page_write_legacy(const json_t *page, const char *base, const char *ver
     if (!of || !json_object_get(releases, of)) {
         e = fail(why, ERR_NOT_FOUND, "version not found");
     } else {
-        json_object_update(info, json_object_get(json_object_get(page, "releases"), of));
+        json_object_update_new(info, folded_parse(json_object_get(json_object_get(page, "releases"), of)));
         if (json_is_array(json_object_get(info, "project_urls")))
             json_object_set_new(info, "project_urls", project_urls_of(json_object_get(info, "project_urls")));
         json_object_set(info, "name", json_object_get(page, "name"));

@@ -11,6 +11,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/parse/folded.h"
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/project.h"
 
@@ -23,7 +24,9 @@ static bool open_json(struct page_text *p, const char *data, size_t size)
     for (struct span key, value; span_next(&w, &key, &value);) {
         if (span_is(key, "files"))
             p->files = value;
-        else if (span_is(key, "name") || span_is(key, "project-status") || span_is(key, "releases"))
+        else if (span_is(key, "releases"))
+            json_object_set_new(p->head, "releases", folded_from(value));
+        else if (span_is(key, "name") || span_is(key, "project-status"))
             json_object_setn_new(p->head, key.at, key.size, span_json(value));
         else if (!span_is(key, "versions") && !span_is(key, "meta") && page_field_is_harmless(key, value))
             json_object_setn_new(p->unknown, key.at, key.size, span_json(value));
@@ -285,7 +288,7 @@ static void join_head(struct join *j, const struct page_source *s, const struct 
         return;
     if (!all)
         json_object_set_new(j->head, "releases", all = json_object());
-    json_object_update_missing(all, json_object_get(head, "releases"));
+    json_object_update_missing(all, folded_open_member(page->head, "releases"));
     if (!json_object_get(j->head, "name"))
         copy(j->head, head, "name");
 }

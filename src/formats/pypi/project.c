@@ -7,6 +7,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/parse/folded.h"
 #include "src/formats/pypi/page.h"
 #include "src/formats/pypi/pypi.h"
 
@@ -20,17 +21,22 @@ const char *project_status(const json_t *project, const char **ret_reason)
     return status && strcmp(status, "active") != 0 ? status : NULL;
 }
 
-static json_t *project_parse(const char *data, size_t size)
+json_t *project_parse(const char *data, size_t size)
 {
-    return data ? json_read(data, size, 0, NULL) : json_pack("{s:s, s:[]}", "name", "", "files");
+    json_t *project = data ? folded_read(data, size) : json_pack("{s:s, s:[]}", "name", "", "files");
+
+    folded_open_member(project, "files");
+    folded_open_member(project, "releases");
+    folded_open_member(project, "project-status");
+    return project;
 }
 
 /* Writes nothing if the project has neither files nor a status: the document is then deleted. */
-static enum err project_write(const json_t *project, struct buf *ret, struct why *why)
+static enum err project_write(json_t *project, struct buf *ret, struct why *why)
 {
     if (!json_array_size(json_object_get(project, "files")) && !project_status(project, NULL))
         return OK;
-    if (json_write(ret, project, 0))
+    if (folded_write(ret, project, 0))
         return fail(why, ERR_TOO_BIG, "the project's file metadata exceeds %zu MiB", PROJECT_BYTES >> 20);
     return OK;
 }
@@ -97,12 +103,13 @@ static void release_put(json_t *project, const struct project_file *f)
     json_object_set_new(all, f->facts.version.text, one);
 }
 
-static bool is_same(const json_t *entry, const struct digest_values *digests)
+static bool is_same(const json_t *entry, struct upload *u)
 {
+    const json_t *hashes = json_in(&u->arena, folded_get(entry, "hashes"));
     char hex[65];
 
-    hex_encode(digests->sha256, 32, hex);
-    return strcmp(json_get_text(json_object_get(entry, "hashes"), "sha256"), hex) == 0;
+    hex_encode(u->digests->sha256, 32, hex);
+    return strcmp(folded_get_text(&u->arena, hashes, "sha256"), hex) == 0;
 }
 
 static enum err add(json_t *project, struct upload *u, struct why *why)
@@ -113,11 +120,11 @@ static enum err add(json_t *project, struct upload *u, struct why *why)
     size_t i;
 
     json_array_foreach (files, i, entry) {
-        if (strcmp(json_get_text(entry, "filename"), f->facts.file_name) == 0)
-            return is_same(entry, u->digests) ? ERR_AGAIN : ERR_CONFLICT;
-        if (strcmp(json_get_text(entry, "version"), f->facts.version.text) == 0 &&
-            json_object_get(entry, "yanked"))
-            yanked = json_object_get(entry, "yanked");
+        if (strcmp(folded_get_text(&u->arena, entry, "filename"), f->facts.file_name) == 0)
+            return is_same(entry, u) ? ERR_AGAIN : ERR_CONFLICT;
+        if (strcmp(folded_get_text(&u->arena, entry, "version"), f->facts.version.text) == 0 &&
+            folded_has(entry, "yanked"))
+            yanked = json_in(&u->arena, folded_get(entry, "yanked"));
     }
     /* PEP 792: such projects accept no uploads. An importer's permissions are not the reason. */
     if (status && (strcmp(status, "archived") == 0 || strcmp(status, "quarantined") == 0))
@@ -157,42 +164,73 @@ static void files_name(struct releases *all, struct release *r)
     const struct release_file files[] = {
         { .path = arena_printf(a, "%s/%s/%s", all->package, r->version, r->variant) },
         { .path = pypi_metadata_path(a, all->package, r->variant),
-          .may_miss = !json_object_get(r->record, "core-metadata") },
+          .may_miss = !folded_has(r->record, "core-metadata") },
         { .path = pypi_provenance_path(a, all->package, r->variant),
-          .may_miss = !json_object_get(r->record, "provenance") },
+          .may_miss = !folded_has(r->record, "provenance") },
     };
 
     r->files = arena_memdup(a, files, sizeof files);
     r->file_count = sizeof files / sizeof *files;
 }
 
+static void state_read(struct arena *a, struct release *r)
+{
+    json_t *file = folded_has(r->record, "yanked") ? folded_open(r->record) : NULL;
+    const char *reason = NULL;
+
+    if (file && page_yanked(file, &reason))
+        r->state = RELEASE_YANKED;
+    r->reason = arena_strdup_or_null(a, reason);
+    json_decref(file);
+}
+
 enum err project_releases_read(struct releases *all, const char *data, size_t size, struct why *why)
 {
-    json_t *project = json_in(all->arena, project_parse(data, size)), *file;
-    json_t *firsts = json_in(all->arena, json_object());
+    struct arena *a = all->arena;
+    json_t *project = json_in(a, project_parse(data, size)), *file;
+    json_t *firsts = json_in(a, json_object());
+    const json_t *newest_facts = NULL;
     size_t i;
 
     if (!all->proxied && !json_is_array(json_object_get(project, "files"))) /* upstream's page can be HTML */
         return fail(why, ERR_INTERNAL, "the stored project metadata is damaged");
     all->document = project;
     json_array_foreach (json_object_get(project, "files"), i, file) {
-        struct release r = { .version = json_get_text(file, "version"),
-                             .variant = json_get_text(file, "filename"),
+        struct release r = { .version = folded_get_text(a, file, "version"),
+                             .variant = folded_get_text(a, file, "filename"),
                              .record = file,
                              .shared = project };
         if (!*r.version) /* upstream's pages name no versions */
             continue;
         if (!json_object_get(firsts, r.version)) { /* a version is as old as its first file */
-            const json_t *facts = json_object_get(json_object_get(project, "releases"), r.version);
-            all->summary = json_string_value(json_object_get(facts, "summary"));
-            json_object_set(firsts, r.version, file);
+            int64_t released_ms = rfc3339_ms(folded_get_text(a, file, "upload-time"));
+            newest_facts = json_object_get(json_object_get(project, "releases"), r.version);
+            json_object_set_new(firsts, r.version, json_integer(released_ms));
         }
-        r.released_ms = rfc3339_ms(json_get_text(json_object_get(firsts, r.version), "upload-time"));
-        r.state = page_yanked(file, &r.reason) ? RELEASE_YANKED : RELEASE_LISTED;
+        r.released_ms = json_integer_value(json_object_get(firsts, r.version));
+        state_read(a, &r);
         files_name(all, &r);
         releases_add(all, &r);
     }
+    all->summary = json_string_value(json_in(a, folded_get(newest_facts, "summary")));
     return OK;
+}
+
+/* Returns a new reference to the file's entry with this value for "yanked". Opens it only if it changes. */
+static json_t *file_with_yank(json_t *file, json_t *yanked)
+{
+    json_t *old = folded_get(file, "yanked");
+    bool stays = json_is_false(yanked) ? !old : json_equal(old, yanked);
+
+    json_decref(old);
+    if (stays)
+        return json_incref(file);
+    json_t *opened = folded_open(file);
+    if (json_is_false(yanked))
+        json_object_del(opened, "yanked");
+    else
+        json_object_set(opened, "yanked", yanked);
+    return opened;
 }
 
 enum err project_releases_write(const struct releases *all, struct buf *ret)
@@ -210,11 +248,7 @@ enum err project_releases_write(const struct releases *all, struct buf *ret)
             json_object_set(facts, r->version,
                             json_object_get(json_object_get(r->shared, "releases"), r->version));
         }
-        if (json_is_false(json_object_get(yanks, r->version)))
-            json_object_del(r->record, "yanked");
-        else
-            json_object_set(r->record, "yanked", json_object_get(yanks, r->version));
-        json_array_append(files, r->record);
+        json_array_append_new(files, file_with_yank(r->record, json_object_get(yanks, r->version)));
     }
     if (all->count && !*json_get_text(project, "name"))
         json_object_set(project, "name", json_object_get(all->list->shared, "name"));

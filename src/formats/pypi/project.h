@@ -14,6 +14,9 @@
 
 #define PROJECT_BYTES MIB(32)
 
+/* `data` NULL: makes an empty document. The entries of "files" and "releases" stay folded
+ * (pantera/parse/folded.h), so `data` must outlive the result. A new reference, or NULL. */
+json_t *project_parse(const char *data, size_t size);
 /* The status and its reason; NULL: active. */
 const char *project_status(const json_t *project, const char **ret_reason);
 

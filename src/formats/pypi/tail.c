@@ -4,12 +4,14 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/parse/folded.h"
 #include "src/formats/common/json_tail.h"
 #include "src/formats/pypi/project.h"
 
 static enum err project_excerpt(const char *data, size_t size, struct tail_excerpt *x, struct why *why)
 {
-    json_t *project = json_read(data, size, 0, NULL), *file;
+    json_t *project = project_parse(data, size), *file;
+    struct arena a;
     size_t i;
 
     if (!json_is_array(json_object_get(project, "files"))) {
@@ -17,19 +19,22 @@ static enum err project_excerpt(const char *data, size_t size, struct tail_excer
         return fail(why, ERR_INTERNAL, "the stored project metadata is damaged");
     }
     json_t *kept = json_array();
+    arena_init(&a);
     json_array_foreach (json_object_get(project, "files"), i, file) {
-        tail_excerpt_add_key(x, json_get_text(file, "version"));
-        if (strcmp(json_get_text(file, "version"), x->key) == 0)
+        const char *version = folded_get_text(&a, file, "version");
+        tail_excerpt_add_key(x, version);
+        if (strcmp(version, x->key) == 0)
             json_array_append(kept, file);
     }
+    arena_release(&a);
     json_object_set_new(project, "files", kept);
     json_object_del(project, "releases"); /* an upload replaces the facts about its version */
-    (void)json_write(&x->text, project, 0);
+    (void)folded_write(&x->text, project, 0);
     json_decref(project);
     return OK;
 }
 
-const struct tail_format project_tail = { .excerpt = project_excerpt };
+const struct tail_format project_tail = { .excerpt = project_excerpt, .key_bytes = KIB(2) };
 
 static struct span last_item(struct span array)
 {

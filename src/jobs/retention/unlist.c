@@ -192,6 +192,11 @@ static void version_drop(struct document_edit *document, const struct verdict *v
         deletion_add(deletion, path, (struct file_dates_seen){ json_integer_value(date), ANY_DATE });
 }
 
+static bool unlist_concerns(const struct releases_edit *edit, const char *path)
+{
+    return json_object_get(((const struct document_edit *)edit)->owners, path) != NULL;
+}
+
 static enum err releases_unlist(const struct releases_edit *edit, struct releases *all, struct upload *u,
                                 struct why *why)
 {
@@ -238,7 +243,7 @@ static struct document_edit *document_for(struct run *r, struct document_edits *
         json_object_set_new(known, path, json_integer(all->count));
         all->list = arena_grow(a, all->list, all->count, sizeof *all->list);
         all->list[all->count++] =
-            (struct document_edit){ .edit = { r->judge.model, package, releases_unlist },
+            (struct document_edit){ .edit = { r->judge.model, package, releases_unlist, unlist_concerns },
                                     .run = r,
                                     .path = path,
                                     .owners = json_in(a, json_object()),

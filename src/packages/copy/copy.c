@@ -307,13 +307,15 @@ static void on_target_loaded(enum err e, const struct why *why, const char *data
                              const struct digest_values *digests, void *arg)
 {
     struct copying *c = arg;
+    struct step *s = step_at(c, c->at);
 
     if (!e)
-        side_keep(c, &step_at(c, c->at)->target, data, size, digests);
+        side_keep(c, &s->target, data, size, digests);
     if (e && e != ERR_NOT_FOUND)
         copying_end(c, e, why);
     else
-        work_submit_to(WORK_UPLOADS, &c->work, &c->task.worker->loop, item_read, on_item_read);
+        work_submit_upload((struct work_input){ .parsed = s->source.size + s->target.size }, &c->work,
+                           &c->task.worker->loop, item_read, on_item_read);
 }
 
 static void on_source_loaded(enum err e, const struct why *why, const char *data, size_t size,

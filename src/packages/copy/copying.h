@@ -15,6 +15,7 @@ struct side {         /* an item in one of the two repositories */
     bool changes;         /* a document gets the bytes of `stage`, or is deleted if there is none */
     const char *new_data; /* for `stage` */
     size_t new_size;
+    struct buf *text; /* owns new_data if documents.c has made it; the plan's arena releases it */
     struct stage *stage;
 };
 

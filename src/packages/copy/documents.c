@@ -10,7 +10,28 @@
 #include <string.h>
 
 #include "pantera/base/budget.h"
+#include "pantera/registry/capacity.h"
 #include "src/packages/copy/copying.h"
+
+static void text_release(void *text)
+{
+    buf_free(text);
+}
+
+/* Takes `text`. A move changes the source once for each file, so each result replaces the one before. */
+static void side_set_text(struct copying *c, struct side *side, struct buf *text)
+{
+    if (!side->text) {
+        side->text = arena_alloc(c->plan.arena, sizeof *side->text);
+        buf_init(side->text, 0);
+        arena_on_release(c->plan.arena, text_release, side->text);
+    }
+    buf_free(side->text);
+    *side->text = *text;
+    side->changes = true;
+    side->new_size = text->length;
+    side->new_data = text->length ? text->data : NULL;
+}
 
 /* Applies a change to the side's newest text. */
 static enum err side_change(struct copying *c, struct side *side, const struct package_document *kind)
@@ -25,19 +46,18 @@ static enum err side_change(struct copying *c, struct side *side, const struct p
         budget_end(kind->change(&c->change->upload, data, size, &out, &c->why), "the stored index", &c->why);
     if (!e && buf_err(&out))
         e = fail(&c->why, ERR_TOO_BIG, "the index would be larger than %zu bytes", kind->limit);
-    if (!e) {
-        side->changes = true;
-        side->new_size = out.length;
-        side->new_data = out.length ? arena_strndup(c->plan.arena, out.data, out.length) : NULL;
-    }
-    buf_free(&out);
+    if (e == OK)
+        side_set_text(c, side, &out);
+    else
+        buf_free(&out);
     return e == ERR_AGAIN ? OK : e; /* AGAIN: the document needs no change */
 }
 
 static enum err target_change(struct copying *c, struct step *s, const char *const *files, unsigned count)
 {
     struct publication *p = c->change;
-    struct package_restoring r = { .edit = { c->plan.rules->model, c->plan.order.package, releases_restore },
+    struct package_restoring r = { .edit = { c->plan.rules->model, c->plan.order.package, releases_restore,
+                                             restoring_concerns },
                                    .rules = c->plan.rules,
                                    .before = s->source.data,
                                    .before_size = s->source.size,
@@ -50,6 +70,11 @@ static enum err target_change(struct copying *c, struct step *s, const char *con
     p->upload.document = s->item.to;
     enum err e = side_change(c, &s->target, s->item.document);
     p->upload.format = NULL;
+    if (e == OK && s->target.new_size > s->target.size) {
+        struct document_size size = { .text_bytes = s->target.new_size,
+                                      .limit_bytes = s->item.document->limit };
+        e = capacity_check(c->to.name, s->item.to, size, &c->why);
+    }
     for (unsigned i = 0; !e && i < p->deleted_count; i++) /* the files that upload_restore has named */
         copy_add(&c->plan, &(struct copy_item){ .path = p->deleted[i].path });
     if (s->item.lists_versions && r.edit.model->kind == MODEL_RELEASE_LIST && !p->deleted_count)
@@ -69,7 +94,8 @@ static enum err source_change(struct copying *c, struct step *s, const char *con
 {
     const struct package_document *removal = s->item.lists_versions ? s->item.document : NULL;
     struct publication *p = c->change;
-    struct package_removal r = { .edit = { c->plan.rules->model, c->plan.order.package, releases_remove } };
+    struct package_removal r = { .edit = { c->plan.rules->model, c->plan.order.package, releases_remove,
+                                           removal_concerns } };
     enum err e = OK;
 
     p->deleted_count = 0;

@@ -70,10 +70,11 @@ struct publication {
     struct expected *expected;
     const char **finished; /* prefixes, by upload_finish */
     unsigned finished_count;
-    json_t *claims; /* {path: enum claim_change}, by upload_claim_part; or NULL */
-    json_t *yanks;  /* for commit_yanks; or NULL */
-    json_t *edits;  /* for commit_edits; or NULL */
-    bool is_replay; /* of a stored file, which an earlier release may have accepted */
+    json_t *claims;                 /* {path: enum claim_change}, by upload_claim_part; or NULL */
+    json_t *yanks;                  /* for commit_yanks; or NULL */
+    json_t *edits;                  /* for commit_edits; or NULL */
+    size_t restored_document_bytes; /* of the kept document from which a restore takes its releases */
+    bool is_replay;                 /* of a stored file, which an earlier release may have accepted */
     bool is_compare_paused;
     uint64_t lease_wait_ends_ms; /* monotonic; 0: it has not waited */
     unsigned name_count, link_count, deleted_count, expected_count, tries;

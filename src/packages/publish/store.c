@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "pantera/registry/origin.h"
-#include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
@@ -395,8 +394,6 @@ static enum err document_apply(void *arg, const char *data, size_t size, struct 
     p->link_count = 0;
     p->edits = NULL;
     p->upload.again = false;
-    for (unsigned i = 0; i < p->upload.part_count; i++) /* registry_update only knows the stored text */
-        budget_add_input(p->upload.parts[i].size);
     enum err e = p->document->change(&p->upload, data, size, ret, why);
     p->upload.already = e == ERR_AGAIN;
     batches_drop_stale_links(p);
@@ -556,6 +553,15 @@ static void on_committed(enum err e, const struct why *why, void *arg)
     }
 }
 
+static size_t input_bytes(const struct publication *p)
+{
+    size_t bytes = p->restored_document_bytes;
+
+    for (unsigned i = 0; i < p->upload.part_count; i++)
+        bytes += p->upload.parts[i].size;
+    return bytes;
+}
+
 void commit_enter(struct publication *p)
 {
     const struct repo *repo = publication_repo(p);
@@ -577,7 +583,9 @@ void commit_enter(struct publication *p)
                                                    .done = on_committed,
                                                    .arg = p,
                                                    .tail = p->document->tail,
-                                                   .key = key });
+                                                   .key = key,
+                                                   .is_upload = key || p->upload.digests,
+                                                   .input_bytes = input_bytes(p) });
         return;
     }
     struct commit *c = commit_new(p->worker, repo, req);

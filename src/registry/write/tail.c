@@ -12,6 +12,7 @@
 
 #include "pantera/base/text.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/registry/capacity.h"
 #include "src/registry/write/staging.h"
 
 enum {
@@ -93,7 +94,8 @@ bool tail_is_worthwhile(size_t document_size)
 void commit_open_tail(struct commit *c, const struct registry_update *order, size_t size,
                       const struct tail_excerpt *x)
 {
-    size_t room_bytes = min_size(min_size(size / TAIL_FRACTION, TAIL_BYTES_MAX), order->limit - size);
+    size_t capacity = capacity_text_bytes(order->limit), free_bytes = capacity - min_size(size, capacity);
+    size_t room_bytes = min_size(min_size(size / TAIL_FRACTION, TAIL_BYTES_MAX), free_bytes);
     size_t room_entries = TAIL_ENTRIES_MAX, keys_max = order->tail->keys_max;
 
     if (keys_max)

@@ -19,6 +19,7 @@
 #include "pantera/base/ids.h"
 #include "pantera/base/text.h"
 #include "pantera/base/work.h"
+#include "pantera/registry/capacity.h"
 #include "pantera/registry/mend.h"
 #include "src/registry/write/staging.h"
 #include "src/registry/write/tail.h"
@@ -237,8 +238,9 @@ static void on_applied(struct work *work)
     const struct repo *repo;
 
     if (buf_err(&u->out) && (u->applied == OK || (u->applied == ERR_TOO_BIG && !*u->why.text)))
-        u->applied = fail(&u->why, ERR_TOO_BIG, "'%.200s' would be larger than %zu bytes", u->order.path,
-                          u->order.limit);
+        u->applied = fail(&u->why, ERR_TOO_BIG,
+                          "'%.200s' would be larger than %zu bytes. Delete old versions to make room",
+                          u->order.path, u->order.limit);
     if (u->applied && u->applied != ERR_AGAIN) {
         update_end(u, u->applied, &u->why);
     } else if (!u->applied && u->appends && !tail_entry_fits(&u->tail, &u->out)) {
@@ -265,19 +267,47 @@ static enum err apply_to_excerpt(struct update *u)
              : u->order.apply(u->order.arg, text->length ? text->data : NULL, text->length, &u->out, &u->why);
 }
 
+static enum err document_change(struct update *u)
+{
+    budget_begin(u->size + u->order.input_bytes);
+    enum err e =
+        u->appends ? apply_to_excerpt(u) : u->order.apply(u->order.arg, u->data, u->size, &u->out, &u->why);
+    return budget_end(e, "the stored index", &u->why);
+}
+
+/* Prepares the next appends to the rewritten document. */
+static enum err excerpt_take(struct update *u)
+{
+    if (!u->order.key || !tail_is_worthwhile(u->out.length))
+        return OK;
+    budget_begin(u->out.length);
+    enum err e = u->order.tail->excerpt(u->out.data, u->out.length, &u->excerpt, &u->why);
+    return budget_end(e, "the stored index", &u->why);
+}
+
+static enum err growth_check(struct update *u)
+{
+    struct document_size size = { .text_bytes = u->out.length, .limit_bytes = u->order.limit };
+
+    if (!u->order.is_upload || u->out.length <= u->size)
+        return OK;
+    if (u->order.tail)
+        size.list_bytes = u->excerpt.key_count * u->order.tail->key_bytes;
+    return capacity_check(u->repo.name, u->order.path, size, &u->why);
+}
+
 static void apply(struct work *work)
 {
     struct update *u = container_of(work, struct update, work);
 
-    budget_begin(u->size);
-    enum err e =
-        u->appends ? apply_to_excerpt(u) : u->order.apply(u->order.arg, u->data, u->size, &u->out, &u->why);
-    u->applied = budget_end(e, "the stored index", &u->why);
-    if (u->applied || u->appends || !u->order.key || buf_err(&u->out) || !tail_is_worthwhile(u->out.length))
+    u->applied = document_change(u);
+    free(u->data); /* Staging makes further copies of the result. */
+    u->data = NULL;
+    if (u->applied != OK || u->appends || buf_err(&u->out))
         return;
-    budget_begin(u->out.length);
-    e = u->order.tail->excerpt(u->out.data, u->out.length, &u->excerpt, &u->why);
-    u->applied = budget_end(e, "the stored index", &u->why);
+    u->applied = excerpt_take(u);
+    if (u->applied == OK)
+        u->applied = growth_check(u);
 }
 
 static void update_apply(struct update *u)
@@ -286,8 +316,8 @@ static void update_apply(struct update *u)
     buf_init(&u->out, u->order.limit);
     u->out_open = true;
     tail_excerpt_init(&u->excerpt, u->order.key, u->order.limit);
-    work_submit_upload((struct work_input){ .parsed = u->size }, &u->work, &u->worker->loop, apply,
-                       on_applied);
+    work_submit_upload((struct work_input){ .parsed = u->size + u->order.input_bytes }, &u->work,
+                       &u->worker->loop, apply, on_applied);
 }
 
 static void on_rebuilt(enum err e, const struct why *why, void *arg)

@@ -171,7 +171,6 @@ static void the_index_is_changed_and_read_again(void **state)
     helm_index_put(index, entry_of("a", "1.9.0"));
     helm_index_put(index, entry_of("a", "1.9.0"));
     helm_index_put(index, entry_of("b", "1.0.0"));
-    helm_index_sort(index);
     buf_init(&b, 65536);
     assert_int_equal(helm_index_write(index, &b), OK);
     assert_int_equal(helm_index_read(b.data, b.length, &again, NULL), OK);

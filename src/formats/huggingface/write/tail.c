@@ -47,4 +47,4 @@ static enum err history_excerpt(const char *data, size_t size, struct tail_excer
     return e;
 }
 
-const struct tail_format history_tail = { .excerpt = history_excerpt };
+const struct tail_format history_tail = { .excerpt = history_excerpt, .key_bytes = KIB(1) };
