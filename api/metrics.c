@@ -195,7 +195,7 @@ static void duration_metrics(struct scrape *s)
     metric_add_durations(s, METRIC_HTTP_REQUEST_DURATION_SECONDS, &durations, NULL);
 }
 
-static void cluster_metrics(struct scrape *s, const struct cluster *cluster)
+static void cluster_metrics(struct scrape *s, struct cluster *cluster)
 {
     struct cluster_figures f;
     cluster_figures(cluster, &f);
