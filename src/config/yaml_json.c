@@ -20,6 +20,7 @@ struct convert {
     yaml_parser_t parser;
     struct why *why;
     unsigned depth, anchor_count;
+    bool prunes;
     size_t copies; /* values copied for aliases, and 1 for each COPY_BYTES of text */
     struct anchor *anchors;
     struct yaml_file *file; /* NULL for yaml_to_json */
@@ -270,15 +271,37 @@ static enum err sequence(struct convert *c, json_t *array)
     }
 }
 
+/* Reads to the end of the collection that has just begun. */
+static enum err collection_skip(struct convert *c)
+{
+    enum err e = OK;
+
+    for (size_t open = 1; open > 0 && e == OK;) {
+        yaml_event_t event;
+        e = next(c, &event);
+        if (e != OK)
+            return e;
+        if (event.type == YAML_MAPPING_START_EVENT || event.type == YAML_SEQUENCE_START_EVENT)
+            open++;
+        else if (event.type == YAML_MAPPING_END_EVENT || event.type == YAML_SEQUENCE_END_EVENT)
+            open--;
+        yaml_event_delete(&event);
+        e = budget_check("the YAML document", c->why);
+    }
+    return e;
+}
+
 static enum err collection(struct convert *c, const yaml_event_t *event, json_t **ret)
 {
     bool map = event->type == YAML_MAPPING_START_EVENT;
     enum err e;
 
-    if (c->depth == DEPTH)
+    if (c->depth == DEPTH && !c->prunes)
         return bad(c, "nested too deeply");
-    c->depth++;
     *ret = map ? json_object() : json_array();
+    if (c->depth == DEPTH)
+        return collection_skip(c);
+    c->depth++;
     e = map ? mapping(c, *ret) : sequence(c, *ret);
     c->depth--;
     if (!e && c->file)
@@ -359,10 +382,10 @@ static void convert_end(struct convert *c)
     free(c->anchors);
 }
 
-enum err yaml_to_json(const char *text, size_t size, json_t **ret, struct why *why)
+static enum err text_convert(const char *text, size_t size, bool prunes, json_t **ret, struct why *why)
 {
     struct cursor input = cursor_of(text, size);
-    struct convert c = { .why = why };
+    struct convert c = { .why = why, .prunes = prunes };
     json_t *result = NULL;
     enum err e;
 
@@ -377,6 +400,16 @@ enum err yaml_to_json(const char *text, size_t size, json_t **ret, struct why *w
     else
         *ret = result;
     return e;
+}
+
+enum err yaml_to_json(const char *text, size_t size, json_t **ret, struct why *why)
+{
+    return text_convert(text, size, false, ret, why);
+}
+
+enum err yaml_to_json_pruned(const char *text, size_t size, json_t **ret, struct why *why)
+{
+    return text_convert(text, size, true, ret, why);
 }
 
 struct yaml_file yaml_file_read(struct arena *a, const char *text, size_t size)

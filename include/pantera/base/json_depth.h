@@ -3,8 +3,8 @@
  * Why:     Pantera wraps a value in further levels when it stores, forwards or audits it, and must then read
  *          it again. jansson stops at 2,048 levels, SQLite at 1,000, and some clients at 512.
  * What:    new input is rejected far below those limits. An upstream's index is pruned instead, so that one
- *          entry cannot make the others unreadable. Stored documents are read as they are, because earlier
- *          releases accepted all that jansson reads.
+ *          entry cannot make the others unreadable. Stored documents can be deeper, because earlier releases
+ *          accepted all that jansson reads. Every thread's stack is large enough for them (src/process.c).
  * Threads: any. */
 #ifndef PANTERA_JSON_DEPTH_H
 #define PANTERA_JSON_DEPTH_H

@@ -18,6 +18,8 @@
 /* Converts the first document. *ret: a new reference. BAD_REQUEST: not YAML, or over a limit;
  * TOO_BIG: over the budget. */
 MUST_USE enum err yaml_to_json(const char *text, size_t size, json_t **ret, struct why *why);
+/* The same for an index, whose other entries must stay readable: deeper collections become empty. */
+MUST_USE enum err yaml_to_json_pruned(const char *text, size_t size, json_t **ret, struct why *why);
 
 /* A file that a person wrote, for a caller that knows the types of its values and names the lines of
  * mistakes. Every scalar is a string, merge keys (<<) are resolved, and an alias shares the value of its

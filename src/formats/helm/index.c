@@ -25,7 +25,7 @@ enum err helm_index_read(const char *data, size_t size, json_t **ret, struct why
     if (size && *data == '{')
         index = json_read(data, size, 0, NULL);
     if (!index)
-        e = yaml_to_json(data, size, &index, why);
+        e = yaml_to_json_pruned(data, size, &index, why);
     if (!e && !json_is_object(json_object_get(index, "entries"))) {
         /* "entries:" without a value: an empty repository */
         if (json_is_object(index) && json_is_null(json_object_get(index, "entries")))

@@ -123,7 +123,9 @@ static enum err metadata_read(struct upload *u, int fd, const json_t **ret, unsi
     *ret = e ? NULL : json_in(&u->arena, terms_read(metadata.data ? metadata.data : ""));
     buf_free(&version);
     buf_free(&metadata);
-    return e || *ret ? e : fail(why, ERR_BAD_REQUEST, "metadata.config is not a list of Erlang terms");
+    return e || *ret ? e
+                     : fail(why, ERR_BAD_REQUEST,
+                            "metadata.config is not a list of Erlang terms, or is nested too deeply");
 }
 
 /* --- the message Release (registry/package.proto) --- */

@@ -223,7 +223,9 @@ static void on_close(void *arg, const char *path, const char *text)
 enum err maven_metadata_read(struct maven_metadata *m, const char *data, size_t size, struct why *why)
 {
     struct reading r = { .m = m, .snapshot = { .classifier = "", .updated = "" } };
-    struct xml_reader reader = { .on_close = on_close, .arg = &r, .dialect = XML_ANY_ENCODING };
+    const struct xml_reader reader = {
+        .on_close = on_close, .arg = &r, .text_limit = 3 * size + 1, .dialect = XML_ANY_ENCODING
+    };
     enum err e = xml_read(data, size, &reader, why);
 
     for (unsigned i = 0; i < m->unknown_count; i++)
