@@ -185,6 +185,19 @@ static void request_run(const char *line)
 
 /* --- inputs --- */
 
+/* After a deletion, these requests can be refused, so they do not count for the outcome. */
+static void reads_repeat(char *lines)
+{
+    const struct harness_outcome outcome = node.outcome;
+
+    while (lines) {
+        const char *line = strsep(&lines, "\n");
+        if (strstr(line, " GET ") || strstr(line, " ABOUT "))
+            request_run(line);
+    }
+    node.outcome = outcome;
+}
+
 size_t harness_head_size(const uint8_t *data, size_t size)
 {
     const uint8_t *end = size ? memmem(data, size, "\n\n", 2) : NULL;
@@ -207,6 +220,9 @@ struct harness_outcome harness_run(const uint8_t *data, size_t size)
     clock_t start = clock();
     for (char *lines = arena_strndup(&node.arena, (const char *)data, head - 2); lines;)
         request_run(strsep(&lines, "\n"));
+    hosted_remove_all();
+    if (node.outcome.removed > 0)
+        reads_repeat(arena_strndup(&node.arena, (const char *)data, head - 2));
     check(clock() - start <= TICKS_MAX);
     check(peak_bytes <= MEMORY_MAX);
     arena_release(&node.arena);

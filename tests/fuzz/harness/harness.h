@@ -10,6 +10,7 @@
 struct harness_outcome {
     const char *format;                  /* of the first request; NULL: the input has no request */
     unsigned inspected, composed, shown; /* uploads, documents and pages that the format accepted */
+    unsigned removed;                    /* releases that were deleted again */
     char refusal[400];                   /* the first request that got no 2xx, and why; or "" */
 };
 

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/json_depth.h"
+
 #define TEN(text) text text text text text text text text text text
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 
@@ -55,6 +57,19 @@ static size_t replace(char *text, size_t size, size_t room, struct span s, const
     return (size_t)((char *)mempcpy(text + s.from, with, length) - text) + rest;
 }
 
+/* A list that ends near the limit of some syntax, where Pantera's own wrapping could pass that limit. */
+static size_t deepen(char *text, size_t size, size_t room, struct span s, size_t choice)
+{
+    static const size_t limits[] = { 32, 64, JSON_DEPTH_INPUT, JSON_DEPTH_WRAPPED, JSON_DEPTH_STORED };
+    static char list[2 * JSON_DEPTH_STORED + 1];
+    size_t levels = limits[choice % COUNT(limits)] - choice / COUNT(limits) % 8;
+
+    memset(list, '[', levels);
+    memset(list + levels, ']', levels);
+    list[2 * levels] = '\0';
+    return replace(text, size, room, s, list);
+}
+
 size_t mutate_token(char *text, size_t size, size_t room, unsigned seed)
 {
     static const char *const ends[] = { "\"<>\n", "\"<>\n ,:=|", "\"<>\n ,:=|/.-_" };
@@ -81,6 +96,8 @@ size_t mutate_token(char *text, size_t size, size_t room, unsigned seed)
 
     if (kind < COUNT(ends))
         return replace(text, size, room, run_at(text, size, at, ends[kind]), words[choice % COUNT(words)]);
+    if (kind == COUNT(ends) + 1)
+        return deepen(text, size, room, value_after(text, size, at), choice);
     if (kind > COUNT(ends))
         return replace(text, size, room, value_after(text, size, at), values[choice % COUNT(values)]);
     struct span line = run_at(text, size, at, "\n");

@@ -38,7 +38,7 @@ const struct packed *node_find(const char *path, bool proxied)
 {
     for (const struct packed *file = proxied ? node.files : node.stored; file; file = file->next)
         if (proxied ? strstr(path, file->name) != NULL : strcmp(path, file->name) == 0)
-            return file;
+            return proxied || file->size > 0 ? file : NULL;
     return NULL;
 }
 

@@ -16,10 +16,18 @@
     __typeof__(name) stand_in_##name __asm__("__wrap_" #name);                                               \
     result stand_in_##name(__VA_ARGS__)
 
+/* A package's document that an upload has written. */
+struct hosted {
+    struct repo repo;
+    const char *package, *document;
+    struct hosted *next;
+};
+
 extern struct node {
     struct arena arena;    /* lives as long as the input */
     struct packed *files;  /* of the input: the body of uploads, and upstream's documents */
     struct packed *stored; /* what uploads have written, the newest first */
+    struct hosted *hosted;
     struct harness_outcome outcome;
     /* of the current request */
     struct repo repo;
@@ -32,10 +40,16 @@ extern struct node {
 const struct packed *node_body(void);
 /* What `repo` has at `path`; NULL: nothing. Upstream has the first file whose name is a part of `path`. */
 const struct packed *node_find(const char *path, bool proxied);
-void node_store(const char *path, const void *data, size_t size);
+void node_store(const char *path, const void *data, size_t size); /* no bytes: deletes the file */
 /* A descriptor that reads these bytes. The caller closes it. */
 int node_descriptor(const void *data, size_t size);
 /* Stands for the keys of a repository. */
 struct signer *node_signer(void);
+
+/* Writes the indexes of a whole repository again, if the format has any, after `document` has changed. */
+enum err node_suite_write(const struct upload *u, struct why *why);
+/* hosted.c: reads and rewrites each document that uploads have written, and then deletes its releases one by
+ * one. Aborts if a step fails, because all of that was accepted. */
+void hosted_remove_all(void);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "pantera/base/json_depth.h"
 #include "src/packages/publish/publication.h"
 #include "src/packages/suite/suite_build.h"
 #include "tests/fuzz/harness/node.h"
@@ -114,6 +115,12 @@ STAND_IN(void, stage_drop, struct stage *s)
 
 /* --- after `inspect` --- */
 
+/* What the server stores must leave room for the levels that indexes and operations add. */
+static void depth_check(const char *text, size_t size)
+{
+    check(size == 0 || *text != '{' || !json_text_is_deeper(text, size, JSON_DEPTH_WRAPPED));
+}
+
 static enum err document_write(struct upload *u, const struct package_document *kind, struct why *why)
 {
     const struct packed *old = node_find(u->document, false);
@@ -121,6 +128,7 @@ static enum err document_write(struct upload *u, const struct package_document *
 
     buf_init(&out, kind->limit);
     enum err e = kind->change(u, old ? old->data : NULL, old ? old->size : 0, &out, why);
+    depth_check(out.data, out.length);
     if (!e && out.length)
         node_store(u->document, out.data, out.length);
     buf_free(&out);
@@ -165,6 +173,25 @@ static enum err suite_write(const struct suite_kind *kind, const struct upload *
     return e;
 }
 
+enum err node_suite_write(const struct upload *u, struct why *why)
+{
+    const struct suite_kind *suite = format_suite(node.repo.format);
+    const char *package = releases_package(&node.arena, u->document);
+
+    return suite && package ? suite_write(suite, u, package, why) : OK;
+}
+
+static void hosted_add(const struct upload *u)
+{
+    struct hosted *h = arena_alloc(&node.arena, sizeof *h);
+
+    *h = (struct hosted){ .repo = node.repo,
+                          .package = arena_strdup(&node.arena, u->package),
+                          .document = arena_strdup(&node.arena, u->document),
+                          .next = node.hosted };
+    node.hosted = h;
+}
+
 static enum err upload_verify(int fd, struct why *why, void *arg)
 {
     struct publication *p = arg;
@@ -189,7 +216,6 @@ STAND_IN(void, companion_verify, struct publication *p)
 /* Takes the place of store.c. publish.compare does not run, because it reads rows. */
 STAND_IN(void, compare_enter, struct publication *p)
 {
-    const struct suite_kind *suite = format_suite(node.repo.format);
     struct upload *u = &p->upload;
     struct why why = { "" };
 
@@ -199,9 +225,12 @@ STAND_IN(void, compare_enter, struct publication *p)
         u->document = releases_path(&u->arena, u->package);
     }
     check(!u->document || p->document);
+    if (u->release.entry)
+        depth_check(u->release.entry, strlen(u->release.entry));
     enum err e = u->document ? document_write(u, p->document, &why) : OK;
-    const char *package = releases_package(&u->arena, u->document);
-    if (!e && suite && package)
-        e = suite_write(suite, u, package, &why);
+    if (!e)
+        e = node_suite_write(u, &why);
+    if (!e && u->document && u->package)
+        hosted_add(u);
     publication_end(p, e, &why);
 }

@@ -81,6 +81,11 @@ static bool was_inspected(const struct harness_outcome *o)
     return o->inspected > 0;
 }
 
+static bool was_removed(const struct harness_outcome *o)
+{
+    return o->removed > 0;
+}
+
 static bool was_composed(const struct harness_outcome *o)
 {
     return o->composed > 0;
@@ -95,6 +100,12 @@ static bool was_shown(const struct harness_outcome *o)
 static void every_format_accepts_an_upload(void **state)
 {
     seeds_check(FUZZ_CORPUS "/fuzz_inspect/*", was_inspected, " file ");
+}
+
+/* The others list their versions from rows, which the harness lacks. */
+static void every_format_with_a_document_deletes_its_upload(void **state)
+{
+    seeds_check(FUZZ_CORPUS "/fuzz_inspect/*", was_removed, " file docker go gradle maven ");
 }
 
 static void every_format_composes_an_index(void **state)
@@ -124,6 +135,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_format_accepts_an_upload),
+        cmocka_unit_test(every_format_with_a_document_deletes_its_upload),
         cmocka_unit_test(every_format_composes_an_index),
         cmocka_unit_test(every_format_shows_a_page),
         cmocka_unit_test(findings_do_no_harm),
