@@ -7,7 +7,7 @@ import pytest
 from drivers import FORMATS
 from format_examples.unknown import FIELD
 from listed_digests import digests_text
-from upstream_story import DatingRelay, Story
+from upstream_story import DatingRelay, story_with_field
 
 DEFAULT_CONDITION = "one node"
 OLD, YOUNG, VALUE = "1.0.0", "1.1.0", "from-a-later-protocol"
@@ -19,28 +19,6 @@ PLACES = [pytest.param(kind, where, id=f"{kind}-{where}") for kind in FORMATS
 def _relay(place):
     with contextlib.closing(DatingRelay(place)) as relay:
         yield relay
-
-
-def story_with_field(place, kind, relay, edit):
-    """The upstream has an old and a young version. Its group also has a hosted member, so it must merge."""
-    story = Story(place, kind, relay)
-    story.publish(OLD)
-    story.publish(YOUNG)
-    story.group = place.repository(kind, "-group", members=[place.repository(kind), story.proxy])
-
-    def change(answer):
-        if answer.status == 200 and answer.body != (edited := edit(answer.body)):
-            answer.body = edited
-            answer.headers.pop("Docker-Content-Digest", None)
-
-    # Some indexes are packed, and named by a digest in another one. Those are written anew, with OLD alone.
-    if files := kind.vendor_files(story.package, OLD, story.contents[OLD], edit=edit):
-        relay.files.update({f"/{story.hosted}/{path}": data for path, data in files.items()})
-        relay.real_path = lambda path: path + ".missing"
-        story.unblock(OLD)
-    else:
-        relay.change = change
-    return story
 
 
 def documents(story, repo):

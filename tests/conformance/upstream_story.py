@@ -93,3 +93,25 @@ class Story:
         self.publish("1.1.0")
         self.remove("1.0.0")
         self.assert_offers("1.0.0")
+
+
+def story_with_field(place, kind, relay, edit):
+    """Upstream has an old 1.0.0 and a young 1.1.0. The group has a hosted member too, so it must merge."""
+    story = Story(place, kind, relay)
+    story.publish("1.0.0")
+    story.publish("1.1.0")
+    story.group = place.repository(kind, "-group", members=[place.repository(kind), story.proxy])
+
+    def change(answer):
+        if answer.status == 200 and answer.body != (edited := edit(answer.body)):
+            answer.body = edited
+            answer.headers.pop("Docker-Content-Digest", None)
+
+    # Some indexes are packed, and named by a digest in another one. Those are written anew, with 1.0.0 alone.
+    if files := kind.vendor_files(story.package, "1.0.0", story.contents["1.0.0"], edit=edit):
+        relay.files.update({f"/{story.hosted}/{path}": data for path, data in files.items()})
+        relay.real_path = lambda path: path + ".missing"
+        story.unblock("1.0.0")
+    else:
+        relay.change = change
+    return story

@@ -26,18 +26,19 @@ ROUTES = [*all_routes(), *SIGNING]
 FORMATS = {route.table for route in ROUTES if route.is_format} | {"deb"}
 
 
+def route_config(mailbox):
+    return {
+        "http_server": {"trusted_proxies": ["127.0.0.1/32"]},
+        "mail": mailbox.config,
+        "dialects": {"panguard": {"registration_role": "registered"}}
+        | {name: {"enabled": True} for name in STAND_INS},
+    }
+
+
 @contextlib.contextmanager
 def route_server(folder, start=Node.start):
     with Mailbox() as mailbox:
-        node = Node(
-            str(folder),
-            config={
-                "http_server": {"trusted_proxies": ["127.0.0.1/32"]},
-                "mail": mailbox.config,
-                "dialects": {"panguard": {"registration_role": "registered"}}
-                | {name: {"enabled": True} for name in STAND_INS},
-            },
-        )
+        node = Node(str(folder), config=route_config(mailbox))
         try:
             start(node)
             yield RouteServer(node, mailbox, FORMATS)
