@@ -27,6 +27,8 @@ WITHOUT_LIST = {"file", "maven", "gradle", "docker", "go"}
 WITH_SHORT_ENTRIES = {"conan", "huggingface", "pakx", "terraform"}
 # These have code of their own. The others share cargo's, so the default tier does not fill them completely.
 OWN_CODE = {"npm", "pypi", "helm", "cargo"}
+# A small node cannot serve the index of a full list in these formats, so the package's page is checked.
+SERVED_AS_A_WHOLE = {"hexpm", "nuget", "php"}
 FEW_UPLOADS = 8
 KINDS = [kind for kind in FORMATS if kind.name not in WITHOUT_LIST | WITH_SHORT_ENTRIES]
 PACKAGES = {"php": "a/lib", "galaxy": "acme.lib"}
@@ -57,7 +59,7 @@ class FullIndex:
     def __init__(self, node, kind, entries=10000):
         self.kind, self.entries, self.repo = kind, entries, f"{kind}-{entries}"
         self.package, self.api = PACKAGES.get(kind.name, "lib"), f"/repositories/{self.repo}"
-        self.versions, self.sent = [], 0
+        self.versions, self.sent, self.is_served = [], 0, True
         self.connect(node)
         repository_create(self.admin, self.repo, kind.name)
 
@@ -78,9 +80,15 @@ class FullIndex:
         while (response := self.upload()).status < 300:
             assert self.sent < 1000, "no upload was rejected"
         assert response.status == 413 and WAY_OUT in response.body, response
+        self.is_served = self.kind.name not in SERVED_AS_A_WHOLE
 
     def check(self):
-        assert self.kind.versions(self.admin, self.repo, self.package) == set(self.versions)
+        if self.is_served or not self.versions:
+            listed = self.kind.versions(self.admin, self.repo, self.package)
+        else:
+            page = self.admin.must("GET", f"{self.api}/packages/{quote(self.kind.named(self.package))}")
+            listed = {row["version"] for row in page["versions"]}
+        assert listed == set(self.versions)
 
     def names(self, version):
         return {"package": self.kind.named(self.package), "version": self.kind.full_version(version)}
@@ -183,10 +191,22 @@ def test_an_index_that_has_grown_on_a_larger_node_can_be_deleted_from(make_node,
     node.stop()
     node.env |= SMALL_NODE
     index.connect(node.start())
+    index.is_served = kind.name != "cargo"  # this list is beyond what the node can serve
 
     index.delete("1.0.1")
     index.undo("1.0.1")
     assert WAY_OUT in index.upload().body
+
+
+@pytest.mark.long
+def test_a_cluster_with_a_bucket_deletes_from_a_full_index(make_cluster, s3, s3_prefix):
+    nodes = make_cluster(s3.storage(s3_prefix), prepare=lambda node: node.env.update(SMALL_NODE)).nodes
+    index = FullIndex(nodes[0], next(kind for kind in KINDS if kind.name == "helm"))
+    index.fill()
+    for number, node in enumerate(nodes):
+        index.connect(node)
+        index.delete(f"1.0.{number + 10}")
+    index.delete_in_every_way()
 
 
 def test_referrers_can_be_deleted_from_a_full_list(node):
