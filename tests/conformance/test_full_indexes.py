@@ -225,6 +225,7 @@ def test_referrers_can_be_deleted_from_a_full_list(node):
             break
         accepted.append(digest)
     assert response.status == 413 and len(accepted) * len(body) > 14 * MIB, response
+    assert b"Delete old" in response.body, response
 
     assert admin.repo("DELETE", f"/v2/images/app/manifests/{accepted.pop(1)}").status == 202
     listed = json.loads(admin.get(f"/v2/images/app/referrers/{subject['digest']}").body)["manifests"]

@@ -267,6 +267,8 @@ static void refuse(struct http_request *req, enum err e, const struct why *why)
     else if (e == ERR_CONFLICT &&
              (why_cause(why) == CAUSE_PINNED || http_header(req, "x-pantera-artifact-origin")))
         oci_fail(req, 403, "DENIED", "%s", why_text(why, e));
+    else if (e == ERR_TOO_BIG && why && *why->text) /* for example, the list of referrers is full */
+        oci_fail(req, 413, "SIZE_INVALID", "%s", why->text);
     else if (e == ERR_TOO_BIG)
         oci_fail(req, 413, "SIZE_INVALID", "a manifest cannot exceed %zu bytes", MANIFEST_LIMIT);
     else if (e == ERR_CONFLICT && why_cause(why) == CAUSE_WRITE_ONCE)
