@@ -1,15 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """0.8.0 accepted JSON of 2,048 levels. What it has stored stays usable, and what it forwards ends no node."""
 
+import os
 import sys
 from urllib.parse import quote
 
 import pytest
 
+from backups import wait_job
 from drivers import FORMATS
 from extreme_uploads import SPOTS, SUBJECT, VERSION
 from extremes import MARK, OLD_JSON_LEVELS, levels_of, lists, objects, with_value
 from job_issuer import key_set, trust_rule
+from replicas import select
 from upgrades import TODAY, make_leader, replace, run_release, wait_state
 
 # 0.8.0 itself crashes when it writes an index of about 1,700 levels. Recent versions of SQLite read 1,000.
@@ -68,6 +71,19 @@ def assert_usable(admin, repo, kind):
     assert kind.versions(admin, repo, package) == {"2.0.0"}
 
 
+def index_rebuild(cluster, admin, repo):
+    """A rebuild inspects the stored files again, which must not reject them as it would a new upload."""
+    query = (
+        "SELECT b.key FROM artifact a JOIN blob b ON b.id = a.blob_id JOIN repository r ON r.id = a.repo_id "
+        "WHERE r.name = ? AND a.doc IS NULL"
+    )
+    ((key,),) = select(admin.node, query, repo)
+    os.unlink(os.path.join(cluster.blobs, key))
+    job = admin.must("POST", "/check", {"repair": True}, status=(202,))["id"]
+    assert wait_job([admin.node], job, admin.authorization)["state"] == "done"
+    assert select(admin.node, query, repo) != [(key,)]
+
+
 def test_deep_json_of_the_previous_release(make_cluster, tmp_path):
     cluster = make_cluster(prepare=lambda node: run_release(node, "0.8.0"))
     upgraded, *others = cluster.nodes
@@ -94,5 +110,7 @@ def test_deep_json_of_the_previous_release(make_cluster, tmp_path):
     admin.must("DELETE", "/trust-rules/stored")
     assert admin.api("GET", "/audit").status == 200
     for repo, (name, _) in repos.items():
+        if name == "php":
+            index_rebuild(cluster, admin, repo)
         assert_usable(admin, repo, KINDS[name])
     assert all(node.alive() for node in cluster.nodes)
