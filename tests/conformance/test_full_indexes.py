@@ -169,6 +169,10 @@ def test_a_full_index_can_be_deleted_from(node, kind):
     index = FullIndex(node, kind)
     index.fill()
     assert f"in '{index.repo}' needs a node with".encode() in node.log()
+    if kind.name == "helm":
+        group = {"repo": {"type": "helm-group", "members": [index.repo]}}
+        index.admin.must("PUT", "/repositories/charts", group)
+        assert kind.versions(index.admin, "charts", "lib") == set(index.versions)
     index.delete_in_every_way()
 
 

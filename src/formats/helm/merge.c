@@ -14,6 +14,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/parse/folded.h"
 #include "pantera/registry/admit.h"
 #include "pantera/registry/recall.h"
 #include "src/formats/helm/helm.h"
@@ -35,26 +36,40 @@ void helm_line_write(struct arena *a, const char *name, const json_t *theirs, st
     json_decref(entry);
 }
 
+/* Parses one entry at a time. */
+static void versions_write(const char *name, json_t *folded, struct spool *spool, struct buf *ret)
+{
+    json_t *list = folded_open(folded), *entry;
+    struct arena scratch;
+    size_t i;
+
+    arena_init(&scratch);
+    json_array_foreach (list, i, entry) {
+        helm_line_write(&scratch, name, json_in(&scratch, folded_parse(entry)), ret);
+        arena_reset(&scratch);
+        spool_drain(spool, ret);
+    }
+    arena_release(&scratch);
+    json_decref(list);
+}
+
 static enum err lines_compose(const struct document_request *q, const struct document_source *sources,
                               unsigned count, struct buf *ret, struct document_answer *answer,
                               struct why *why)
 {
-    json_t *index, *list, *entry;
+    json_t *index, *list;
     const char *name;
     struct why cause = { "" };
-    size_t i;
+    enum err e = sources->proxied ? helm_index_read(sources->data, sources->size, &index, &cause)
+                                  : helm_index_open(sources->data, sources->size, &index, &cause);
 
-    if (helm_index_read(sources->data, sources->size, &index, &cause) != OK)
+    if (e != OK)
         return fail(why, ERR_UPSTREAM, "'%.60s' returned a chart index that this node cannot read: %s",
                     sources->repo, cause.text);
     (void)buf_puts(ret, "");
-    json_object_foreach (json_object_get(index, "entries"), name, list) {
-        if (!helm_name_good(name))
-            continue;
-        json_array_foreach (list, i, entry)
-            helm_line_write(q->arena, name, entry, ret);
-        spool_drain(q->spool, ret);
-    }
+    json_object_foreach (json_object_get(index, "entries"), name, list)
+        if (helm_name_good(name))
+            versions_write(name, list, q->spool, ret);
     json_decref(index);
     return buf_err(ret);
 }
