@@ -46,7 +46,7 @@ static void body_collected(struct http_request *req, char *data, size_t size, en
         return;
     }
     size_t mark = typed_mark(data, size);
-    budget_begin(size);
+    budget_begin_on_loop(size);
     b->json = json_read(mark ? data + mark : data, size - mark, JSON_REJECT_DUPLICATES, &at);
     e = budget_end(OK, "the request body", &why);
     if (!e) /* The client decides how long its body takes. */

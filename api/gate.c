@@ -10,6 +10,8 @@
  * Each worker has its own list, oldest request first, and checks it every few milliseconds unless
  * it is empty. An entry is in its request's memory and leaves the list when the request ends. */
 #include "api/internal.h"
+#include "pantera/base/memory.h"
+#include "pantera/base/resources.h"
 #include "pantera/http/record.h"
 #include "pantera/http/restart.h"
 #include "pantera/registry/download_recorder.h"
@@ -108,11 +110,24 @@ static void on_restart(struct http_request *req)
     wait_begin(req, 0);
 }
 
+/* The kernel spreads connections evenly over the workers, so they need no shared counter. */
+static size_t requests_guess(struct http_request *req)
+{
+    int64_t workers = worker_of(req)->config->workers;
+
+    return http_server_requests(req->server) * (workers ? (size_t)workers : resources_get().cores);
+}
+
 void gate_enter(struct http_request *req, bool needs_copies, void (*enter)(struct http_request *req))
 {
     struct worker *worker = worker_of(req);
     uint64_t copies_us = needs_copies ? clock_mono_us() : 0;
+    struct why why;
 
+    if (!memory_suffices_for(requests_guess(req))) {
+        reply_fail(req, memory_refuse(&why), &why);
+        return;
+    }
     req->gate_pass = arena_alloc(&req->arena, sizeof *req->gate_pass);
     *req->gate_pass = (struct gate_pass){ .enter = enter, .wait_left_ms = worker->config->wait_ms };
     http_checkpoint(req, on_restart);

@@ -57,6 +57,6 @@ void markdown_post(struct http_request *req)
     p->syntax = strcmp(json_get_text(req->call->body, "type"), "rst") == 0 ? README_RST : README_MARKDOWN;
     p->size = json_string_length(text);
     memcpy(p->text, json_string_value(text), p->size);
-    work_submit_index((struct work_input){ .parsed = p->size }, &p->work, &worker_of(req)->loop, parsing_run,
-                      parsing_done);
+    work_submit_parser(WORK_INDEXES, (struct work_input){ .parsed = p->size }, &p->work,
+                       &worker_of(req)->loop, parsing_run, parsing_done);
 }

@@ -19,6 +19,7 @@
 #include "pantera/base/disk.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/cache.h"
+#include "pantera/base/memory.h"
 #include "pantera/base/resources.h"
 #include "pantera/base/stall.h"
 #include "pantera/base/work.h"
@@ -316,6 +317,7 @@ static void metrics_collect(struct scrape *s, struct worker *w)
     sandbox_metrics(s);
     directory_metrics(s);
     resources_metrics(s);
+    memory_metrics(s);
     cache_metrics(s);
     work_metrics(s);
     stall_metrics(s);

@@ -19,6 +19,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/endpoint.h"
 #include "pantera/base/log.h"
+#include "pantera/base/memory.h"
 #include "pantera/base/resources.h"
 #include "pantera/base/stall.h"
 #include "pantera/base/work.h"
@@ -598,6 +599,7 @@ static bool resources_apply(const struct config *config)
         resources.memory_limited = true;
     }
     resources_set(resources);
+    memory_open();
     cache_configure(config->cache_memory, (unsigned)config->cache_memory_percent);
     return true;
 }

@@ -3,10 +3,10 @@
  *
  *     receive the body -> read it in the sandbox -> scan.add, for some items at a time -> scan.store */
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include "api/affected/affected.h"
+#include "api/input/body_file.h"
 #include "api/internal.h"
 #include "api/repositories/group_names.h"
 #include "pantera/base/clock.h"
@@ -165,19 +165,14 @@ void scans_due_get(struct http_request *req)
 
 /* --- storing a report --- */
 
-/* The request's memory. */
+/* It lasts as long as its request, so that its items count as an upload until they are stored. */
 struct scan_upload {
-    int fd; /* -1: the reading has it */
-    size_t size;
-    json_t *items, *facts;
-    size_t stored;
-};
-
-struct scan_reading {
     struct request_task task;
     struct work work;
+    bool is_on_pool;
     struct file_inventory inventory;
     json_t *facts;
+    size_t stored; /* of the items */
     enum err err;
     struct why why;
 };
@@ -196,9 +191,10 @@ static void on_scan_stored(struct http_request *req, json_t *result)
 static void items_store(struct http_request *req, json_t *result)
 {
     struct scan_upload *upload = req->context;
+    const json_t *items = upload->inventory.items;
     json_t *args = json_pack("{s:I}", "id", json_integer_value(json_object_get(result, "id")));
 
-    if (result && upload->stored == json_array_size(upload->items)) {
+    if (result && upload->stored == json_array_size(items)) {
         bool has_vulnerabilities = json_integer_value(json_object_get(upload->facts, "vulnerabilities")) > 0;
         json_object_update_new(args, json_deep_copy(upload->facts));
         json_object_set_new(args, "vulnerabilities",
@@ -206,17 +202,17 @@ static void items_store(struct http_request *req, json_t *result)
         api_propose(req, "scan.store", args, on_scan_stored);
         return;
     }
-    json_t *items = json_array();
-    while (upload->stored < json_array_size(upload->items) && json_array_size(items) < ITEMS_AT_ONCE)
-        json_array_append_new(items, json_deep_copy(json_array_get(upload->items, upload->stored++)));
-    json_object_set_new(args, "items", items);
+    json_t *next = json_array();
+    while (upload->stored < json_array_size(items) && json_array_size(next) < ITEMS_AT_ONCE)
+        json_array_append_new(next, json_deep_copy(json_array_get(items, upload->stored++)));
+    json_object_set_new(args, "items", next);
     api_propose(req, "scan.add", args, items_store);
 }
 
 /* Pool thread. */
 static void report_read(struct work *work)
 {
-    struct scan_reading *s = container_of(work, struct scan_reading, work);
+    struct scan_upload *s = container_of(work, struct scan_upload, work);
     const struct file_inventory *v = &s->inventory;
     json_t *vulnerabilities = json_in(v->arena, json_object()), *item; /* each alias has an item */
     json_int_t components = 0;
@@ -242,50 +238,37 @@ static void report_read(struct work *work)
 
 static void on_report_read(struct work *work)
 {
-    struct scan_reading *s = container_of(work, struct scan_reading, work);
+    struct scan_upload *s = container_of(work, struct scan_upload, work);
     struct http_request *req = s->task.req;
 
-    if (req && s->err != OK) {
+    s->is_on_pool = false;
+    if (!req) {
+        task_free(&s->task);
+    } else if (s->err != OK) {
         reply_fail(req, s->err, &s->why);
-    } else if (req) {
-        struct scan_upload *upload = req->context;
-        upload->items = json_in(&req->arena, json_incref(s->inventory.items));
-        upload->facts = json_in(&req->arena, json_incref(s->facts));
-        json_object_set_new(upload->facts, "digest", json_string(req->params[0]));
+    } else {
+        json_object_set_new(s->facts, "digest", json_string(req->params[0]));
         items_store(req, NULL);
     }
-    task_free(&s->task);
 }
 
-/* The file is in memory, so writing it does not block. */
-static void on_chunk(struct http_request *req, const void *data, size_t size, enum err e, void *arg)
+static void on_request_end(void *task)
 {
-    const struct api_route *route = req->route;
-    struct scan_upload *upload = arg;
+    struct scan_upload *s = task;
 
-    if (e == OK && size && write(upload->fd, data, size) != (ssize_t)size)
-        e = ERR_UNAVAILABLE;
-    upload->size += size;
-    if (e != OK)
-        reply_fail_text(req, e, "the scan report is incomplete or exceeds the size limit of %zu bytes",
-                        route->body_limit);
-    if (e != OK || size)
-        return;
-    struct scan_reading *s = task_new(sizeof *s, req, NULL);
-    s->inventory = (struct file_inventory){
-        .arena = &s->task.arena, .fd = upload->fd, .size = upload->size, .is_scan = true
-    };
-    upload->fd = -1;
-    work_submit_upload((struct work_input){ .parsed = upload->size }, &s->work, &worker_of(req)->loop,
+    if (!s->is_on_pool)
+        task_free(&s->task);
+}
+
+static void on_report(struct http_request *req, int fd, size_t size)
+{
+    struct scan_upload *s = req->context = task_begin(sizeof *s, req, on_request_end);
+
+    s->inventory =
+        (struct file_inventory){ .arena = &s->task.arena, .fd = fd, .size = size, .is_scan = true };
+    s->is_on_pool = true;
+    work_submit_parser(WORK_UPLOADS, (struct work_input){ .parsed = size }, &s->work, &worker_of(req)->loop,
                        report_read, on_report_read);
-}
-
-static void upload_release(void *arg)
-{
-    const struct scan_upload *upload = arg;
-
-    if (upload->fd >= 0)
-        close(upload->fd);
 }
 
 static bool is_digest(const char *text, const char *prefix, size_t digits)
@@ -298,16 +281,11 @@ static bool is_digest(const char *text, const char *prefix, size_t digits)
 
 void scans_put(struct http_request *req)
 {
-    const struct api_route *route = req->route;
-
     if (!may_everywhere(req)) /* the report holds for every copy of the image */
         return;
     if (!is_digest(req->params[0], "sha256:", 64) && !is_digest(req->params[0], "sha512:", 128)) {
         reply_fail_text(req, ERR_NOT_FOUND, "expected a manifest digest: sha256: followed by 64 hex digits");
         return;
     }
-    struct scan_upload *upload = req->context = arena_alloc(&req->arena, sizeof *upload);
-    upload->fd = memfd_create("scan", MFD_CLOEXEC);
-    arena_on_release(&req->arena, upload_release, upload);
-    http_body_read(req, (int64_t)route->body_limit, on_chunk, upload);
+    body_file_receive(req, on_report);
 }

@@ -462,8 +462,8 @@ static void on_file(enum err e, const struct why *why, int fd, int64_t size, voi
     if (e || !o->req)
         open_done(&o->work);
     else
-        work_submit_index((struct work_input){ .streamed = (size_t)size }, &o->work, &worker_of(o->req)->loop,
-                          open_run, open_done);
+        work_submit_parser(WORK_INDEXES, (struct work_input){ .streamed = (size_t)size }, &o->work,
+                           &worker_of(o->req)->loop, open_run, open_done);
 }
 
 /* Takes `body`. */

@@ -13,6 +13,7 @@
 #include "api/internal.h"
 #include "pantera/base/buf.h"
 #include "pantera/base/json_depth.h"
+#include "pantera/base/memory.h"
 #include "pantera/base/schema.h"
 #include "pantera/base/work.h"
 #include "pantera/worker/task.h"
@@ -27,6 +28,7 @@ struct change {
 struct inventory_upload {
     struct request_task task;
     struct buf body;
+    struct body_memory memory;
     struct work work;
     bool is_on_pool;
     const char *agent_key, *data_dir;
@@ -46,6 +48,7 @@ struct inventory_upload {
 static void upload_free(struct inventory_upload *u)
 {
     buf_free(&u->body);
+    body_memory_release(&u->memory);
     task_free(&u->task);
 }
 
@@ -306,6 +309,10 @@ static void on_chunk(struct http_request *req, const void *data, size_t size, en
 {
     struct inventory_upload *u = upload;
 
+    if (e == OK && size && body_memory_grow(&u->memory, u->body.length + size, &u->why)) {
+        reply_fail(req, ERR_UNAVAILABLE, &u->why);
+        return;
+    }
     if (e == OK && size)
         e = buf_add(&u->body, data, size);
     if (e != OK) {
@@ -313,8 +320,8 @@ static void on_chunk(struct http_request *req, const void *data, size_t size, en
                         u->body.limit);
     } else if (size == 0) {
         u->is_on_pool = true;
-        work_submit_upload((struct work_input){ .parsed = u->body.length }, &u->work, &worker_of(req)->loop,
-                           upload_compare, on_compared);
+        work_submit_parser(WORK_UPLOADS, (struct work_input){ .parsed = u->body.length }, &u->work,
+                           &worker_of(req)->loop, upload_compare, on_compared);
     }
 }
 

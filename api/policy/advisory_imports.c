@@ -82,8 +82,8 @@ static void import_begin(struct http_request *req, bool only_malware)
         (void)json_write(&im->batch, record, 0);
         buf_u8(&im->batch, 0);
     }
-    work_submit_upload((struct work_input){ .parsed = im->batch.length }, &im->work, &worker_of(req)->loop,
-                       import_read, import_done);
+    work_submit_parser(WORK_UPLOADS, (struct work_input){ .parsed = im->batch.length }, &im->work,
+                       &worker_of(req)->loop, import_read, import_done);
 }
 
 void advisories_import(struct http_request *req)

@@ -185,8 +185,8 @@ const char *format_index(struct arena *a, const char *format, const char *repo, 
 
 /* --- what a package's file tells people (contents.c) --- */
 bool format_has_contents(const char *format, const char *path); /* by the file's name */
-/* A new object {readme?, dependencies?: [{name, versions}]}; empty if the file cannot be read. Blocks, so
- * call it on a pool thread. */
+/* A new object {readme?, dependencies?: [{name, versions}]}; empty if the file cannot be read. NULL: the
+ * node cannot read it now, but another try can succeed. Blocks, so call it on a pool thread. */
 json_t *format_contents(const char *format, const char *repo, const char *path, int fd);
 /* The same for only the array of dependencies, with those that a page leaves out, such as a parent POM. NULL:
  * the file cannot be read. */

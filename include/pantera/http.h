@@ -81,6 +81,7 @@ struct http_request {
     unsigned header_count;
     int64_t content_length; /* -1: chunked, 0: none */
     bool has_body;
+    const char *body_refusal; /* why http_body_collect has failed with UNAVAILABLE; or NULL */
     bool tls;
     bool is_forwarded;         /* a trusted proxy has described the client in its headers */
     char id[HTTP_ID_MOST + 1]; /* request id: a valid X-Request-Id, else a random one */
@@ -166,6 +167,7 @@ enum err http_listen(struct http_server *s, const struct http_listener_options *
 void http_server_drain(struct http_server *s, unsigned grace_ms, void (*on_drained)(void *arg), void *arg);
 void http_server_free(struct http_server *s); /* after drain */
 unsigned http_server_connections(const struct http_server *s);
+unsigned http_server_requests(const struct http_server *s); /* that have begun and not ended */
 
 /* --- request --- */
 const char *http_header(const struct http_request *req, const char *lower_case_name); /* or NULL */
@@ -194,7 +196,7 @@ int64_t http_body_limit_exceeded(struct http_request *req);
 void http_body_pause(struct http_request *req);
 void http_body_resume(struct http_request *req);
 /* Reads a small body into memory and calls `done` once. The bytes are the arena's and
- * NUL-terminated. */
+ * NUL-terminated. UNAVAILABLE: the node has no memory for them. */
 typedef void http_body_cb(struct http_request *req, char *data, size_t size, enum err e, void *arg);
 void http_body_collect(struct http_request *req, size_t limit, http_body_cb *done, void *arg);
 

@@ -10,6 +10,7 @@
 #ifndef PANTERA_SANDBOX_H
 #define PANTERA_SANDBOX_H
 
+#include "pantera/base/memory.h"
 #include "pantera/sandbox/parcel.h"
 
 struct scrape;
@@ -29,8 +30,9 @@ struct sandbox_order {
     /* A helper serves one repository in its whole life, so a package that takes it over learns and changes
      * nothing of other repositories. "": the helper runs only this job. */
     const char *repo;
-    const char *file;    /* for messages */
-    struct arena *arena; /* gets the results */
+    const char *file;        /* for messages */
+    struct arena *arena;     /* gets the results */
+    enum memory_share share; /* counts the results for as long as the arena has them; or MEMORY_NONE */
     size_t input_bytes;
     /* The input, or a digest of it. Input that has ended a helper is refused at once for a minute. */
     const void *content;
@@ -39,13 +41,15 @@ struct sandbox_order {
     enum err blame;  /* the error if the helper ends. BAD_REQUEST becomes TOO_BIG for time and memory */
 };
 
-/* Returns what `run` returns, or order.blame, or UNAVAILABLE if there is no helper. After those two the call
- * may have a part of the results. Without sandbox_enable, as in unit tests and fuzzers, it calls `run`. */
+/* Returns what `run` returns, or order.blame, or UNAVAILABLE if there is no helper or no memory. After those
+ * two the call may have a part of the results. The helper's memory is part of the thread's claim (claim.h).
+ * Without sandbox_enable, as in unit tests and fuzzers, it calls `run`. */
 MUST_USE enum err sandbox_run(const struct sandbox_job *job, void *call, const struct sandbox_order *order,
                               struct why *why);
-/* In a helper: begins a question to the job's `serve`. Write it, turn the parcel, read the answer, and turn
- * it again. */
+/* In a helper: begins a question to the job's `serve`. Write it, turn the parcel, read the answer, and
+ * call sandbox_answered, which returns false if the answer is incomplete. */
 struct parcel *sandbox_ask(void);
+bool sandbox_answered(void);
 
 /* Starts no process: the first job does. Warns if the kernel has no seccomp. */
 void sandbox_enable(void);

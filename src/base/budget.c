@@ -6,31 +6,25 @@
 #include <stdint.h>
 #include <time.h>
 
+#include "pantera/base/claim.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
-#include "pantera/base/resources.h"
+#include "pantera/base/memory.h"
+#include "pantera/base/sanitizers.h"
 
 #define MEMORY_BASE MIB(64)
-#define MEMORY_MAX MIB(768)
+#define LOOP_CLAIM KIB(256) /* a usual body needs less, and is never refused */
 enum { MEMORY_PER_BYTE = 32, TIME_BASE_US = 500000, TIME_PER_FILE_US = 30000000, BYTES_PER_US = 2 };
 
-/* Sanitizers make our code about ten times slower. */
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-#define SLOWDOWN 10
-#elif defined(__has_feature)
-#if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
-#define SLOWDOWN 10
-#endif
-#endif
-#ifndef SLOWDOWN
-#define SLOWDOWN 1
-#endif
+enum { SLOWDOWN = SANITIZED ? 10 : 1 };
 
 static _Thread_local struct budget {
     unsigned depth; /* calls of budget_begin that have not ended; 0: there is no budget */
-    enum { NOT_SPENT, MEMORY_SPENT, TIME_SPENT } spent;
+    enum { NOT_SPENT, MEMORY_SPENT, TIME_SPENT, NODE_IS_FULL } spent;
     size_t memory_allowed;
     int64_t memory_used; /* negative if the work has freed older memory */
+    size_t largest_buffer;
+    bool has_own_claim, may_overdraw, is_overdrawn;
     uint64_t cpu_start_us, cpu_allowed_us;
     uint64_t look_at_us; /* by clock_mono_us: the processor time cannot be over earlier */
 } budget;
@@ -50,17 +44,9 @@ void budget_add_unpacked(size_t bytes)
     budget.cpu_allowed_us += SLOWDOWN * (us < TIME_PER_FILE_US ? us : TIME_PER_FILE_US);
 }
 
-/* The rest of the node needs the other half of its memory. */
-static size_t memory_max(void)
-{
-    uint64_t half = resources_get().memory_bytes / 2;
-
-    return half < MEMORY_MAX ? (size_t)half : MEMORY_MAX;
-}
-
 void budget_add_input(size_t bytes)
 {
-    size_t room = memory_max() - budget.memory_allowed;
+    size_t room = claim_large_most() - budget.memory_allowed;
 
     budget.memory_allowed += bytes < room / MEMORY_PER_BYTE ? bytes * MEMORY_PER_BYTE : room;
     budget_add_unpacked(bytes);
@@ -71,11 +57,48 @@ void budget_begin(size_t input_bytes)
     if (budget.depth++)
         return;
     budget = (struct budget){ .depth = 1,
-                              .memory_allowed = MEMORY_BASE < memory_max() ? MEMORY_BASE : memory_max(),
+                              .memory_allowed =
+                                  MEMORY_BASE < claim_large_most() ? MEMORY_BASE : claim_large_most(),
                               .cpu_start_us = cpu_now_us(),
                               .cpu_allowed_us = TIME_BASE_US,
                               .look_at_us = clock_mono_us() + TIME_BASE_US };
     budget_add_input(input_bytes);
+}
+
+static void begin_with_claim(size_t input_bytes, enum claim_lane lane, size_t estimate)
+{
+    check(!budget.depth);
+    claim_begin(lane, estimate);
+    budget_begin(input_bytes);
+    budget.has_own_claim = true;
+}
+
+void budget_begin_on_loop(size_t input_bytes)
+{
+    begin_with_claim(input_bytes, LANE_LOOP, LOOP_CLAIM);
+}
+
+void budget_begin_waiting(size_t input_bytes)
+{
+    size_t estimate = claim_estimate(input_bytes);
+
+    begin_with_claim(input_bytes, claim_lane_for(estimate), estimate);
+}
+
+void budget_begin_for_json(size_t input_bytes)
+{
+    budget_begin(input_bytes);
+    if (budget.depth == 1)
+        budget.may_overdraw = true;
+}
+
+static bool node_is_full(void)
+{
+    size_t needed = budget_memory_used() + budget.largest_buffer;
+
+    if (!budget.is_overdrawn)
+        budget.is_overdrawn = !claim_cover(needed, needed);
+    return budget.is_overdrawn && !budget.may_overdraw;
 }
 
 /* Reading the processor time is a system call, so this does it only when that much real time has passed. */
@@ -98,6 +121,8 @@ bool budget_spent(void)
         return false;
     if (!budget.spent && budget.memory_used > (int64_t)budget.memory_allowed)
         budget.spent = MEMORY_SPENT;
+    if (!budget.spent && node_is_full())
+        budget.spent = NODE_IS_FULL;
     if (!budget.spent && time_is_over())
         budget.spent = TIME_SPENT;
     return budget.spent != NOT_SPENT;
@@ -111,6 +136,8 @@ bool budget_half_spent(void)
 
 static enum err refuse(const char *what, struct why *why)
 {
+    if (budget.spent == NODE_IS_FULL)
+        return memory_refuse(why);
     if (budget.spent == MEMORY_SPENT)
         return fail(why, ERR_TOO_BIG,
                     "%s needs too much memory to read; the limit for an input of this size is %zu MiB", what,
@@ -128,13 +155,25 @@ enum err budget_check(const char *what, struct why *why)
 enum err budget_end(enum err e, const char *what, struct why *why)
 {
     check(budget.depth > 0);
-    budget.depth--;
+    if (--budget.depth == 0 && budget.has_own_claim)
+        claim_end();
     return budget.spent ? refuse(what, why) : e;
 }
 
 unsigned budget_time_ms(void)
 {
     return budget.depth ? (unsigned)(budget.cpu_allowed_us / 1000) : 0;
+}
+
+size_t budget_memory_used(void)
+{
+    return budget.memory_used > 0 ? (size_t)budget.memory_used : 0;
+}
+
+void budget_note_buffer(size_t bytes)
+{
+    if (bytes > budget.largest_buffer)
+        budget.largest_buffer = bytes;
 }
 
 void budget_take(size_t bytes)

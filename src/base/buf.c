@@ -52,6 +52,7 @@ enum err buf_reserve(struct buf *b, size_t more, char **ret_at)
             log_fatal("base", "out of memory while allocating %zu bytes for a buffer", capacity);
         b->data = data;
         b->capacity = capacity;
+        budget_note_buffer(capacity);
     }
     *ret_at = b->data + b->length;
     return OK;

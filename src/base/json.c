@@ -64,7 +64,7 @@ json_t *json_read(const char *data, size_t size, size_t flags, json_error_t *ret
             *ret_error = (json_error_t){ .text = "too many levels of nesting" };
         return NULL;
     }
-    budget_begin(size);
+    budget_begin_for_json(size);
     json_t *value = json_load_callback(on_input, &input, flags, ret_error);
     if (budget_end(OK, "the JSON", &why) == OK)
         return value;

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the limits of the container, and counts the memory that is reserved within them. */
+/* Reads the limits of the container. */
 #include "pantera/base/resources.h"
 
 #include <limits.h>
 #include <sched.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,21 +11,7 @@
 
 #include "pantera/base/metrics.h"
 
-/* The remaining five sixteenths are for caches, connections, password hashes and the replica. */
-static const struct {
-    const char *name;
-    unsigned sixteenths;
-} shares[MEMORY_SHARES] = {
-    [MEMORY_UPLOADS] = { "uploads", 1 },
-    [MEMORY_LARGE_UPLOADS] = { "large_uploads", 1 },
-    [MEMORY_INDEXES] = { "indexes", 1 },
-    [MEMORY_LARGE_INDEXES] = { "large_indexes", 6 },
-    [MEMORY_PARTS_FILLING] = { "parts_filling", 1 },
-    [MEMORY_PARTS_SENDING] = { "parts_sending", 1 },
-};
-
 static struct resources node = { .cores = 1, .memory_bytes = UINT64_MAX };
-static _Atomic uint64_t reserved[MEMORY_SHARES];
 
 /* --- cgroups --- */
 
@@ -127,38 +112,8 @@ struct resources resources_get(void)
     return node;
 }
 
-/* --- memory --- */
-
-bool memory_reserve(enum memory_share share, size_t bytes)
-{
-    uint64_t most = node.memory_bytes / 16 * shares[share].sixteenths, before = reserved[share];
-
-    do {
-        if (bytes && before && before + bytes > most)
-            return false;
-    } while (!atomic_compare_exchange_weak(&reserved[share], &before, before + bytes));
-    return true;
-}
-
-void memory_release(enum memory_share share, size_t bytes)
-{
-    reserved[share] -= bytes;
-}
-
-uint64_t memory_reserved(enum memory_share share)
-{
-    return reserved[share];
-}
-
-uint64_t memory_for_helper(void)
-{
-    return node.memory_limited ? node.memory_bytes / 2 : 0;
-}
-
 void resources_metrics(struct scrape *s)
 {
     metric_set(s, METRIC_CORES, node.cores, NULL);
     metric_set(s, METRIC_MEMORY_LIMIT_BYTES, (double)node.memory_bytes, NULL);
-    for (unsigned i = MEMORY_NONE + 1; i < MEMORY_SHARES; i++)
-        metric_set(s, METRIC_MEMORY_RESERVED_BYTES, (double)reserved[i], LABELS(shares[i].name));
 }

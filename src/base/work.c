@@ -9,30 +9,34 @@
 #include <stdatomic.h>
 #include <time.h>
 
+#include "pantera/base/claim.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
+#include "pantera/base/memory.h"
 #include "pantera/base/metrics.h"
 #include "pantera/base/resources.h"
 
 #define LARGE_FROM MIB(4)
-/* What a parser is expected to need. Parsed text gets the factor and the cap of its budget (budget.c). */
-#define PARSER_BASE MIB(8)
-#define PARSED_MOST MIB(768)
-#define STREAMED_MOST MIB(64)
-enum { PARSED_FACTOR = 32, STREAMED_FACTOR = 4, IDLE_SECONDS = 20 };
+#define PASSWORD_BYTES MIB(19) /* of Argon2 */
+enum { IDLE_SECONDS = 20 };
 
 static const struct queue_rules {
     const char *name;
     unsigned threads_least, threads_most; /* between them: one for each core */
     unsigned waiting_most;                /* for work_try_submit */
-    enum memory_share share;
+    enum memory_share results;            /* parsers wait while this share is full */
+    enum work_queue large;                /* takes the parsers of large inputs; or 0 */
 } rules[WORK_QUEUES] = {
     [WORK_SHORT] = { "short", 4, 16, 0, MEMORY_NONE },
     [WORK_PASSWORDS] = { "passwords", 2, 2, 128, MEMORY_NONE },
-    [WORK_UPLOADS] = { "uploads", 4, 8, 0, MEMORY_UPLOADS },
-    [WORK_LARGE_UPLOADS] = { "large_uploads", 2, 4, 0, MEMORY_LARGE_UPLOADS },
-    [WORK_INDEXES] = { "indexes", 4, 8, 0, MEMORY_INDEXES },
-    [WORK_LARGE_INDEXES] = { "large_indexes", 2, 4, 0, MEMORY_LARGE_INDEXES },
+    [WORK_UPLOADS] = { "uploads", 4, 8, 0, MEMORY_UPLOADS, WORK_LARGE_UPLOADS },
+    [WORK_LARGE_UPLOADS] = { "large_uploads", 2, 4, 0, MEMORY_UPLOADS },
+    [WORK_REWRITES] = { "rewrites", 4, 8, 0, MEMORY_NONE, WORK_LARGE_REWRITES },
+    [WORK_LARGE_REWRITES] = { "large_rewrites", 2, 4, 0, MEMORY_NONE },
+    [WORK_INDEXES] = { "indexes", 4, 8, 0, MEMORY_NONE, WORK_LARGE_INDEXES },
+    [WORK_LARGE_INDEXES] = { "large_indexes", 2, 4, 0, MEMORY_NONE },
+    [WORK_AUDITS] = { "audits", 2, 4, 0, MEMORY_AUDITS },
+    [WORK_LOADS] = { "loads", 1, 1, 0, MEMORY_NONE },
     [WORK_SEARCHES] = { "searches", 2, 8, 0, MEMORY_NONE },
     [WORK_UPKEEP] = { "upkeep", 8, 8, 0, MEMORY_NONE },
     [WORK_WRITER] = { "writer", 1, 1, 0, MEMORY_NONE },
@@ -94,15 +98,14 @@ static void work_run(struct work *work)
         loop_post(home, &work->task);
 }
 
-/* Waits, with the lock, for work that has its memory. NULL: the thread must end. Only running work of this
- * queue holds the queue's memory, so a thread always remains for work that waits. */
+/* Waits, with the lock, for work. NULL: the thread must end. */
 static struct work *queue_take(struct queue *q)
 {
     bool idle = false;
 
-    while (!q->head || !memory_reserve(q->rules->share, q->head->memory_bytes)) {
+    while (!q->head) {
         struct timespec until;
-        if (!q->threads_most || (idle && !q->head && q != &queues[WORK_SHORT]))
+        if (!q->threads_most || (idle && q != &queues[WORK_SHORT]))
             return NULL;
         clock_gettime(CLOCK_MONOTONIC, &until);
         until.tv_sec += IDLE_SECONDS;
@@ -112,8 +115,18 @@ static struct work *queue_take(struct queue *q)
     q->head = work->next;
     if (!q->head)
         q->tail = &q->head;
-    q->waiting--;
     return work;
+}
+
+/* Gives up the lock until the work has its memory. Meanwhile the work still counts as waiting. */
+static void work_claim(struct queue *q, const struct work *work)
+{
+    pthread_mutex_unlock(&q->lock);
+    if (q->rules->results)
+        claim_await_share(q->rules->results);
+    claim_begin(q == &queues[WORK_PASSWORDS] ? LANE_PASSWORDS : claim_lane_for(work->memory_bytes),
+                work->memory_bytes);
+    pthread_mutex_lock(&q->lock);
 }
 
 static void *thread_main(void *arg)
@@ -123,15 +136,15 @@ static void *thread_main(void *arg)
     pthread_setname_np(pthread_self(), q->rules->name);
     pthread_mutex_lock(&q->lock);
     for (struct work *work; (work = queue_take(q));) {
-        size_t memory_bytes = work->memory_bytes;
+        if (work->memory_bytes)
+            work_claim(q, work);
+        q->waiting--;
         q->running++;
         pthread_mutex_unlock(&q->lock);
         work_run(work);
+        claim_end();
         pthread_mutex_lock(&q->lock);
         q->running--;
-        memory_release(q->rules->share, memory_bytes);
-        if (memory_bytes && q->waiting > 1)
-            pthread_cond_broadcast(&q->more);
     }
     q->threads--;
     q->ending++;
@@ -242,6 +255,8 @@ static void work_place(enum work_queue queue, struct work *work)
 void work_submit_to(enum work_queue queue, struct work *work, struct loop *home, work_fn *run, work_fn *done)
 {
     work_prepare(work, home, run, done);
+    if (queue == WORK_PASSWORDS)
+        work->memory_bytes = PASSWORD_BYTES;
     work_place(queue, work);
 }
 
@@ -256,26 +271,14 @@ bool work_try_submit(enum work_queue queue, struct work *work, struct loop *home
     return queue_add(queue, work, true);
 }
 
-static void parser_place(struct work_input input, struct work *work, enum work_queue small,
-                         enum work_queue large)
-{
-    work->memory_bytes = PARSER_BASE + at_most(input.parsed * PARSED_FACTOR, PARSED_MOST) +
-                         at_most(input.streamed * STREAMED_FACTOR, STREAMED_MOST);
-    work_place(input.parsed + input.streamed < LARGE_FROM ? small : large, work);
-}
-
-void work_submit_upload(struct work_input input, struct work *work, struct loop *home, work_fn *run,
-                        work_fn *done)
+void work_submit_parser(enum work_queue queue, struct work_input input, struct work *work, struct loop *home,
+                        work_fn *run, work_fn *done)
 {
     work_prepare(work, home, run, done);
-    parser_place(input, work, WORK_UPLOADS, WORK_LARGE_UPLOADS);
-}
-
-void work_submit_index(struct work_input input, struct work *work, struct loop *home, work_fn *run,
-                       work_fn *done)
-{
-    work_prepare(work, home, run, done);
-    parser_place(input, work, WORK_INDEXES, WORK_LARGE_INDEXES);
+    work->memory_bytes = claim_estimate(input.parsed);
+    bool is_large =
+        input.parsed + input.streamed >= LARGE_FROM || claim_lane_for(work->memory_bytes) == LANE_LARGE;
+    work_place(is_large && rules[queue].large ? rules[queue].large : queue, work);
 }
 
 bool work_queue_full(enum work_queue queue)

@@ -4,6 +4,7 @@
 
 #include "conn.h"
 #include "pantera/base/buf.h"
+#include "pantera/base/memory.h"
 
 bool body_wanted(const struct exchange *ex)
 {
@@ -79,6 +80,7 @@ bool body_tell(struct exchange *ex)
 /* --- collected --- */
 struct collect {
     struct buf data;
+    struct body_memory memory;
     http_body_cb *done;
     void *arg;
 };
@@ -87,18 +89,33 @@ static void free_collected(void *arg)
 {
     struct collect *collect = arg;
     buf_free(&collect->data);
+    body_memory_release(&collect->memory);
+}
+
+/* After a refusal the rest is dropped, because clients do not read a reply while they send. */
+static void collect_add(struct http_request *req, struct collect *collect, const void *data, size_t size)
+{
+    struct why why;
+
+    if (req->body_refusal)
+        return;
+    if (body_memory_grow(&collect->memory, collect->data.length + size, &why)) {
+        req->body_refusal = arena_strdup(&req->arena, why.text);
+        free_collected(collect);
+        return;
+    }
+    check(buf_add(&collect->data, data, size) == OK); /* http_body_read has the same limit */
 }
 
 static void on_collected(struct http_request *req, const void *data, size_t size, enum err e, void *arg)
 {
     struct collect *collect = arg;
     if (size) {
-        /* This cannot fail: http_body_read has the same limit. */
-        (void)buf_add(&collect->data, data, size);
+        collect_add(req, collect, data, size);
         return;
     }
-    if (!e)
-        e = buf_err(&collect->data);
+    if (!e && req->body_refusal)
+        e = ERR_UNAVAILABLE;
     if (e == ERR_CLOSED) /* RFC 9112 §8: an incomplete message is the client's error */
         e = ERR_BAD_REQUEST;
     if (e)

@@ -117,7 +117,7 @@ struct http_server {
     void (*on_drained)(void *arg);
     void *drained_arg;
     struct exchange *spare;
-    unsigned spare_count;
+    unsigned spare_count, exchange_count; /* the second: in use */
     int64_t date_second;
     char date[48]; /* "Date: ...\r\n" */
     char id_prefix[17];

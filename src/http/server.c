@@ -37,6 +37,7 @@ static void on_timer(uv_timer_t *timer);
 struct exchange *server_take_exchange(struct http_server *s)
 {
     struct exchange *ex = s->spare;
+    s->exchange_count++;
     if (ex) {
         struct arena arena = ex->req.arena;
         s->spare = ex->next_spare;
@@ -55,6 +56,7 @@ struct exchange *server_take_exchange(struct http_server *s)
 
 void server_give_exchange(struct http_server *s, struct exchange *ex)
 {
+    s->exchange_count--;
     if (s->spare_count == SPARE_EXCHANGES) {
         arena_release(&ex->req.arena);
         free(ex);
@@ -64,6 +66,11 @@ void server_give_exchange(struct http_server *s, struct exchange *ex)
     ex->next_spare = s->spare;
     s->spare = ex;
     s->spare_count++;
+}
+
+unsigned http_server_requests(const struct http_server *s)
+{
+    return s->exchange_count;
 }
 
 const char *server_date(struct http_server *s)

@@ -223,7 +223,8 @@ static void on_layer_open(enum err e, const struct why *why, int fd, int64_t siz
         current.layers.fd = fd;
         current.layers.size = (size_t)size;
         current.layers.bytes += size;
-        work_submit_to(WORK_UPKEEP, &current.work, &current.worker->loop, layer_read, on_layer_read);
+        work_submit_parser(WORK_UPKEEP, (struct work_input){ .streamed = (size_t)size }, &current.work,
+                           &current.worker->loop, layer_read, on_layer_read);
     }
 }
 
@@ -266,7 +267,8 @@ static void on_file_open(enum err e, const struct why *why, int fd, int64_t size
     }
     current.inventory.fd = fd;
     current.inventory.size = (size_t)size;
-    work_submit_to(WORK_UPKEEP, &current.work, &current.worker->loop, file_read, on_file_read);
+    work_submit_parser(WORK_UPKEEP, (struct work_input){ .streamed = (size_t)size }, &current.work,
+                       &current.worker->loop, file_read, on_file_read);
 }
 
 static void file_open_next(void)

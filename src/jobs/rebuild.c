@@ -277,7 +277,7 @@ static json_t *listed_files(const struct review *r, const struct package_model *
     worker_call_run(&call, r->repo, r->repo_id);
     enum err e = call.err == ERR_NOT_FOUND ? OK : call.err;
     if (e == OK) {
-        budget_begin(text.length);
+        budget_begin_waiting(text.length);
         e = package_read_releases(model, &a, package, text.length ? text.data : NULL, text.length, &all,
                                   &call.why);
         e = budget_end(e, "the index", &call.why);

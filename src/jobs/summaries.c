@@ -135,7 +135,10 @@ static void index_read(struct work *work)
     budget_begin(current.index_size);
     enum err e = package_read_releases(current.format->rules.model, &a, current.subject->name, current.index,
                                        current.index_size, &all, &ignored);
-    if (budget_end(e, "the stored index", &ignored) == OK) {
+    e = budget_end(e, "the stored index", &ignored);
+    if (e == ERR_UNAVAILABLE)
+        failure_note(e);
+    if (e == OK) {
         yanks_collect(&all);
         facts_note(format_index_facts(&a, all.summary, all.document));
     }
@@ -157,7 +160,8 @@ static void on_index_loaded(enum err e, const struct why *why, const char *data,
     }
     current.index = arena_memdup(&current.run->arena, data, size + 1);
     current.index_size = size;
-    work_submit_to(WORK_UPKEEP, &current.work, &current.run->worker->loop, index_read, on_index_read);
+    work_submit_parser(WORK_UPKEEP, (struct work_input){ .parsed = size }, &current.work,
+                       &current.run->worker->loop, index_read, on_index_read);
 }
 
 static void index_load(void)
@@ -184,6 +188,8 @@ static void file_read(struct work *work)
                                        json_get_text(current.result, "path"), current.fd);
 
     close(current.fd);
+    if (!contents)
+        failure_note(ERR_UNAVAILABLE);
     facts_note(contents);
     json_decref(contents);
 }
@@ -201,7 +207,8 @@ static void on_file_open(enum err e, const struct why *why, int fd, int64_t size
         return;
     }
     current.fd = fd;
-    work_submit_to(WORK_UPKEEP, &current.work, &current.run->worker->loop, file_read, on_file_read);
+    work_submit_parser(WORK_UPKEEP, (struct work_input){ .streamed = (size_t)size }, &current.work,
+                       &current.run->worker->loop, file_read, on_file_read);
 }
 
 /* The smallest file of the latest version that has a manifest, or "". */

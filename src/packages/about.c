@@ -136,8 +136,8 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
     k->data[size] = 0;
     k->size = size;
     record_wait(k->task.req, WAIT_SANDBOX);
-    work_submit_index((struct work_input){ .parsed = size }, &k->work, &k->task.worker->loop, about_run,
-                      on_read);
+    work_submit_parser(WORK_INDEXES, (struct work_input){ .parsed = size }, &k->work, &k->task.worker->loop,
+                       about_run, on_read);
 }
 
 void package_about(struct http_request *req, const struct repo *repo, const char *package,

@@ -261,7 +261,8 @@ void rebuilding_replayed(struct rebuilding *b)
     else if (b->relisting.is_dry_run) /* ERR_AGAIN tells the caller that the index lacks the file. */
         rebuilding_end(b, ERR_AGAIN, NULL);
     else
-        work_submit_to(WORK_LARGE_UPLOADS, &b->work, &b->worker->loop, finish, on_finished);
+        work_submit_parser(WORK_LARGE_REWRITES, (struct work_input){ .parsed = b->result.length }, &b->work,
+                           &b->worker->loop, finish, on_finished);
 }
 
 /* --- CHOOSE --- */
@@ -325,7 +326,7 @@ static void list_next(void *arg)
     if (folder)
         stored_files_each(b->worker, b->repo.id, folder, on_file, list_next, b);
     else
-        work_submit_to(WORK_LARGE_UPLOADS, &b->work, &b->worker->loop, choose, on_chosen);
+        work_submit_to(WORK_LARGE_REWRITES, &b->work, &b->worker->loop, choose, on_chosen);
 }
 
 /* --- PLAN --- */

@@ -148,7 +148,7 @@ static void on_open(enum err e, const struct why *why, int fd, int64_t size, voi
     if (e)
         upload_end(y, e, why);
     else
-        work_submit_upload((struct work_input){ .streamed = (size_t)size }, &y->work,
+        work_submit_parser(WORK_REWRITES, (struct work_input){ .streamed = (size_t)size }, &y->work,
                            &y->rebuilding->worker->loop, upload_read, on_read);
 }
 

@@ -83,7 +83,9 @@ static void document_describe(struct work *work)
     budget_begin(s->size);
     if (package_read_releases(s->model, &a, s->names[s->name_at], s->data, s->size, &all, &ignored) == OK)
         object = s->what.match ? s->what.match(&all, s->what.query) : s->what.describe(&all);
-    if (budget_end(OK, "the stored index", &ignored)) {
+    enum err e = budget_end(OK, "the stored index", &s->why);
+    s->err = e == ERR_UNAVAILABLE ? e : OK; /* a shorter list would look complete */
+    if (e) {
         json_decref(object);
         object = NULL;
     }
@@ -96,7 +98,12 @@ static void document_describe(struct work *work)
 
 static void on_described(struct work *work)
 {
-    search_next_name(container_of(work, struct search, work));
+    struct search *s = container_of(work, struct search, work);
+
+    if (s->err)
+        search_end(s);
+    else
+        search_next_name(s);
 }
 
 static void on_loaded(enum err e, const struct why *why, const char *data, size_t size,
@@ -119,7 +126,8 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
         memcpy(s->data, data, size);
         s->data[size] = 0;
         s->size = size;
-        work_submit_to(WORK_SEARCHES, &s->work, &s->task.worker->loop, document_describe, on_described);
+        work_submit_parser(WORK_SEARCHES, (struct work_input){ .parsed = size }, &s->work,
+                           &s->task.worker->loop, document_describe, on_described);
     }
 }
 

@@ -41,11 +41,13 @@ static void send_error(struct http_request *req, const struct reply_error *r)
     http_reply_prepared_bytes(req, r->status, head, strlen(head), body, size);
 }
 
-/* The reader of a body only learns that the body is too large, so the limit is added here. */
+/* The reader of a body gets only an error code, so the reason is added here. */
 static const char *error_text(struct http_request *req, enum err e, const struct why *why)
 {
     const char *text = why_text(why, e);
 
+    if (e == ERR_UNAVAILABLE && req->body_refusal)
+        return req->body_refusal;
     if (e != ERR_TOO_BIG || strcmp(text, err_text(e)) != 0)
         return text;
     int64_t limit = http_body_limit_exceeded(req);

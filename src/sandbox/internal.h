@@ -6,6 +6,7 @@
 #include <sys/types.h>
 
 #include "pantera/base/limits.h"
+#include "pantera/base/sanitizers.h"
 #include "pantera/sandbox.h"
 
 struct scrape;
@@ -13,7 +14,14 @@ struct scrape;
 /* --- parcel_socket.c --- */
 
 enum { PARCEL_BUFFER = 32 << 10, PARCEL_DESCRIPTORS = 4 };
-enum parcel_state { PARCEL_GOOD, PARCEL_CLOSED, PARCEL_LATE, PARCEL_INVALID, PARCEL_NO_DESCRIPTOR };
+enum parcel_state {
+    PARCEL_GOOD,
+    PARCEL_CLOSED,
+    PARCEL_LATE,
+    PARCEL_INVALID,
+    PARCEL_NO_DESCRIPTOR,
+    PARCEL_NO_MEMORY
+};
 
 struct parcel {
     int socket;
@@ -22,6 +30,8 @@ struct parcel {
     enum parcel_state state;
     struct arena *arena;
     size_t room;          /* bytes of memory that received data may still take */
+    size_t received;      /* and those that it has taken */
+    size_t helper_bytes;  /* in the server: what the helper last said that it uses */
     uint64_t deadline_ms; /* by clock_mono_ms; 0: none */
     int output_fd;        /* of parcel_output_file; or -1 */
     int descriptors[PARCEL_DESCRIPTORS];
@@ -36,6 +46,8 @@ void parcel_begin(struct parcel *p, struct arena *a, size_t room, unsigned most_
 void parcel_descriptor(struct parcel *p, int *fd);
 /* Counts memory for received data. False: there is no room, and the parcel is refused. */
 bool parcel_spend(struct parcel *p, size_t bytes);
+/* In the server: extends the thread's claim to the helper's memory and the received data. */
+bool parcel_cover(struct parcel *p);
 
 /* --- between server and starter (starter.c) --- */
 
@@ -49,9 +61,11 @@ struct job_head {
     const struct sandbox_job *job;
     int64_t wall_ms;
     unsigned cpu_ms, fault;
+    size_t memory_bytes; /* the helper asks before it uses more */
 };
 void job_head_parcel(struct parcel *p, struct job_head *h);
-enum helper_message { HELPER_ASKS, HELPER_DONE, HELPER_MESSAGES };
+/* Each is followed by the helper's memory use. */
+enum helper_message { HELPER_ASKS, HELPER_NEEDS_MEMORY, HELPER_DONE, HELPER_MESSAGES };
 enum {
     EXIT_NO_MEMORY = 70 /* log_fatal's */,
     EXIT_NO_TIME = 71,
@@ -64,10 +78,12 @@ _Noreturn void helper_main(bool large, uint64_t memory_bytes);
 
 bool confine_is_possible(void); /* the kernel has seccomp filters */
 bool confine_prepare(void);     /* in the starter, once */
-/* In a helper. `memory_bytes` is the server's memory_for_helper(). */
+/* In a helper. `memory_bytes` is the most that it may allocate; 0: the node has no limit. */
 bool confine(bool large, uint64_t memory_bytes);
 
 /* --- pool.c --- */
+
+enum { HELPERS_IDLE_MAX = 8 };
 
 struct helper {
     pid_t pid;
@@ -108,16 +124,5 @@ void failures_metrics(struct scrape *s);
 
 unsigned fault_choose(const struct sandbox_job *job, const char *repo); /* in the server; 0: none */
 void fault_commit(unsigned fault);                                      /* in the helper */
-
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-#define SANITIZED 1
-#elif defined(__has_feature)
-#if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
-#define SANITIZED 1
-#endif
-#endif
-#ifndef SANITIZED
-#define SANITIZED 0
-#endif
 
 #endif

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "pantera/base/claim.h"
 #include "src/sandbox/internal.h"
 
 bool parcel_arrives(const struct parcel *p)
@@ -27,13 +28,21 @@ void parcel_require(struct parcel *p, bool condition)
         p->state = PARCEL_INVALID;
 }
 
+bool parcel_cover(struct parcel *p)
+{
+    if (!p->state && !claim_cover(p->helper_bytes + p->received, 0))
+        p->state = PARCEL_NO_MEMORY;
+    return !p->state;
+}
+
 bool parcel_spend(struct parcel *p, size_t bytes)
 {
     parcel_require(p, bytes < p->room);
     if (p->state)
         return false;
     p->room -= bytes;
-    return true;
+    p->received += bytes;
+    return parcel_cover(p);
 }
 
 void parcel_bool(struct parcel *p, bool *value)

@@ -7,7 +7,7 @@
 #include "src/sandbox/internal.h"
 
 enum { DEPTH_MAX = JSON_DEPTH_STORED + 50 }; /* formats wrap a stored value in a few more levels */
-enum { VALUE_BYTES = 64 };                   /* about the memory of one value, without its text */
+enum { VALUE_BYTES = 128 };                  /* about the memory of one value, without its text */
 
 static void text_send(struct parcel *p, const char *text, size_t size)
 {

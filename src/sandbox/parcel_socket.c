@@ -19,6 +19,7 @@ void parcel_begin(struct parcel *p, struct arena *a, size_t room, unsigned most_
     p->arrives = !p->in_server;
     p->arena = a;
     p->room = room;
+    p->received = p->helper_bytes = 0;
     p->deadline_ms = most_ms ? clock_mono_ms() + most_ms : 0;
     p->output_fd = -1;
     p->at = p->end = 0;

@@ -17,17 +17,18 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/fault.h"
 #include "pantera/base/log.h"
+#include "pantera/base/memory.h"
 #include "pantera/base/metrics.h"
 #include "pantera/base/portable.h"
 #include "pantera/base/resources.h"
 #include "src/sandbox/internal.h"
 
-enum { IDLE_MAX = 8, IDLE_MS = 20000, STARTER_TIMEOUT_MS = 60000, NOTES_BYTES = 8192 };
+enum { IDLE_MS = 20000, STARTER_TIMEOUT_MS = 60000, NOTES_BYTES = 8192 };
 
 static pthread_mutex_t starter_lock = PTHREAD_MUTEX_INITIALIZER, idle_lock = PTHREAD_MUTEX_INITIALIZER;
 static pid_t starter_pid; /* 0: it does not run */
 static struct parcel starter = { .in_server = true };
-static struct helper *idle[IDLE_MAX]; /* the longest idle first */
+static struct helper *idle[HELPERS_IDLE_MAX]; /* the longest idle first */
 static unsigned idle_count;
 static _Atomic uint64_t helper_count, started_count, peak_bytes;
 
@@ -136,7 +137,7 @@ static enum err starter_fork(struct helper *h, int socket, int notes, struct why
     int error = fault("sandbox.fork");
     if (error)
         return fork_failed(error, why);
-    uint64_t memory_bytes = memory_for_helper();
+    uint64_t memory_bytes = resources_get().memory_limited ? memory_part(8) : 0;
     request_begin(STARTER_FORK);
     parcel_bool(&starter, &h->large);
     PARCEL_NUMBER(&starter, memory_bytes);
@@ -280,7 +281,7 @@ void helper_return(struct helper *h)
     h->used = true;
     h->idle_since_ms = clock_mono_ms();
     pthread_mutex_lock(&idle_lock);
-    struct helper *surplus = idle_count == IDLE_MAX ? idle_remove(0) : NULL;
+    struct helper *surplus = idle_count == HELPERS_IDLE_MAX ? idle_remove(0) : NULL;
     idle[idle_count++] = h;
     pthread_mutex_unlock(&idle_lock);
     if (surplus)

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
+#include "pantera/base/claim.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 #include "pantera/base/metrics.h"
@@ -13,6 +14,7 @@
 
 /* A job with more input gets a helper of its own, whose end returns all its memory to the system. */
 #define LARGE_FROM MIB(4)
+#define HELPER_BYTES_MAX MIB(4000) /* more than it can allocate */
 /* A helper watches its own processor time. This limit is for one that has been taken over. */
 enum { WALL_MS_MAX = 5 * 60 * 1000, QUESTIONS_MAX = 256 };
 
@@ -28,14 +30,27 @@ void sandbox_enable(void)
                             "parsed in separate processes, but those processes can open files and sockets");
 }
 
+static void memory_serve(struct parcel *p)
+{
+    if (!parcel_cover(p) || !parcel_turn(p))
+        return;
+    size_t allowed = claim_size() - p->received;
+    PARCEL_NUMBER(p, allowed);
+}
+
 static void questions_serve(struct parcel *p, const struct sandbox_job *job, void *call)
 {
-    for (unsigned count = 0; parcel_turn(p); count++) {
+    for (unsigned count = 0; parcel_turn(p);) {
         enum helper_message message = HELPER_DONE;
         PARCEL_BELOW(p, message, HELPER_MESSAGES);
+        PARCEL_BELOW(p, p->helper_bytes, HELPER_BYTES_MAX);
         if (message == HELPER_DONE)
             return;
-        parcel_require(p, job->serve && count < QUESTIONS_MAX);
+        if (message == HELPER_NEEDS_MEMORY) {
+            memory_serve(p);
+            continue;
+        }
+        parcel_require(p, job->serve && count++ < QUESTIONS_MAX);
         if (!p->state && job->serve)
             job->serve(p, call);
     }
@@ -47,6 +62,7 @@ static enum err exchange(struct parcel *p, struct job_head *head, void *call, st
     enum err e = OK;
 
     head->wall_ms = clock_wall_ms();
+    head->memory_bytes = claim_size();
     job_head_parcel(p, head);
     head->job->arguments(p, call);
     questions_serve(p, head->job, call);
@@ -94,6 +110,12 @@ static bool has_written(const struct parcel *p)
     return p->output_fd >= 0 && (fstat(p->output_fd, &file) || file.st_size > 0);
 }
 
+/* Idle helpers are no part of the node's total, so together they may keep only a sixteenth of its memory. */
+static bool has_grown(const struct parcel *p)
+{
+    return p->helper_bytes > memory_part(1) / HELPERS_IDLE_MAX;
+}
+
 /* True if an idle helper has ended, for example because the kernel needed its memory. */
 static bool has_ended(struct helper *h)
 {
@@ -119,9 +141,15 @@ enum err sandbox_run(const struct sandbox_job *job, void *call, const struct san
     parcel_begin(&h->parcel, o->arena, job->result_most, WALL_MS_MAX);
     e = exchange(&h->parcel, &head, call, why);
     enum parcel_state state = h->parcel.state;
+    if (state == PARCEL_NO_MEMORY) {
+        helper_end(h);
+        return memory_refuse(why);
+    }
     if (state)
         return failure_report(job, o, failure_of(state, helper_end(h)), why);
-    if (h->large || !*o->repo || has_written(&h->parcel)) {
+    if (o->share)
+        memory_keep(o->share, o->arena, h->parcel.received);
+    if (h->large || !*o->repo || has_grown(&h->parcel) || has_written(&h->parcel)) {
         helper_end(h);
     } else {
         helper_notes_log(h);

@@ -278,7 +278,7 @@ static void make_start(struct worker *w, const struct signer_order *o, bool firs
     m->order.by = o->by ? arena_strdup(a, o->by) : NULL;
     m->done = done;
     m->arg = arg;
-    work_submit_to(WORK_UPLOADS, &m->work, &w->loop, make_key, on_key_made);
+    work_submit_to(WORK_REWRITES, &m->work, &w->loop, make_key, on_key_made);
 }
 
 void signer_make_first(struct worker *w, const struct signer_order *o, signer_made_cb *done, void *arg)

@@ -207,7 +207,7 @@ static enum err remote_sign(enum signing how, const char *data, size_t size, int
     parcel_turn(p);
     PARCEL_NUMBER(p, e);
     parcel_buf(p, ret);
-    return parcel_turn(p) ? e : ERR_INTERNAL;
+    return sandbox_answered() ? e : ERR_INTERNAL;
 }
 
 void signer_serve(struct parcel *p, const struct signer *s)

@@ -24,6 +24,7 @@
 #include "pantera/base/fault.h"
 #include "pantera/base/hashing.h"
 #include "pantera/base/log.h"
+#include "pantera/base/memory.h"
 #include "trust.h"
 
 enum {
@@ -53,7 +54,8 @@ struct fs_put {
     /* used by the loop */
     char *fill;
     size_t fill_size, fill_capacity;
-    const char *pending; /* the caller's bytes that did not fit yet */
+    bool has_large_buffers; /* and their bytes in MEMORY_BUFFERS */
+    const char *pending;    /* the caller's bytes that did not fit yet */
     size_t pending_size;
     int64_t expected;
     unsigned readers; /* of `busy`: the job that writes it, and its hashing */
@@ -191,6 +193,8 @@ static void put_free(struct fs_put *f)
         close(f->fd);
     hashing_release(&f->hashing);
     fs_store_unref(f->store);
+    if (f->has_large_buffers)
+        memory_release(MEMORY_BUFFERS, (size_t)2 * BUFFER_FULL);
     free(f->fill);
     free(f->busy);
     free(f->path);
@@ -314,16 +318,20 @@ static void submit_job(struct fs_put *f)
     work_submit(&f->work, f->store->base.loop, put_run, on_ran);
 }
 
-/* Room for `more` bytes, up to a full buffer. */
+/* Room for `more` bytes, up to a full buffer. Among many uploads, the buffers keep their first size. */
 static bool reserve(struct fs_put *f, size_t more)
 {
     size_t want = f->fill_size + more, size = BUFFER_FIRST;
     if (want <= f->fill_capacity || f->fill_capacity == BUFFER_FULL)
         return true;
-    if (f->opened || want > BUFFER_FIRST)
+    if ((f->opened || want > BUFFER_FIRST) && !f->has_large_buffers)
+        f->has_large_buffers = memory_reserve(MEMORY_BUFFERS, (size_t)2 * BUFFER_FULL);
+    if (f->has_large_buffers)
         size = BUFFER_FULL;
     if (f->expected >= 0 && f->expected < (int64_t)size && (int64_t)want <= f->expected)
         size = (size_t)f->expected;
+    if (size <= f->fill_capacity)
+        return true;
     char *grown = realloc(f->fill, size);
     if (grown) {
         f->fill = grown;

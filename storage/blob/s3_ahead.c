@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "pantera/base/clock.h"
-#include "pantera/base/resources.h"
+#include "pantera/base/memory.h"
 
 /* Read-ahead shares its memory budget with multipart uploads, and leaves them at least a quarter. */
 enum { AHEAD_BYTES_MAX = S3_BUFFERED_BYTES / 4 * 3 };

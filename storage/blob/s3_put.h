@@ -4,7 +4,7 @@
 #define BLOB_S3_PUT_H
 
 #include "pantera/base/hashing.h"
-#include "pantera/base/resources.h"
+#include "pantera/base/memory.h"
 #include "pantera/base/spool.h"
 #include "s3.h"
 #include "s3_keep.h"

@@ -51,7 +51,7 @@ struct work {
     void (*run)(struct work *work);  /* on a pool thread; may only use the struct around `work` */
     void (*done)(struct work *work); /* on home's thread */
     struct task task;
-    size_t memory_bytes; /* private: reserved while `run` runs */
+    size_t memory_bytes; /* private: claimed before `run` runs */
 };
 void work_pool_start(unsigned threads); /* for short work; 0: by the node's cores */
 void work_pool_stop(void);              /* waits until running work has ended */

@@ -12,10 +12,14 @@ struct scrape;
 enum work_queue {
     WORK_SHORT,
     WORK_PASSWORDS,
-    WORK_UPLOADS, /* checks packages, and enters them into hosted indexes */
+    WORK_UPLOADS, /* reads packages and reports, and waits while earlier results fill MEMORY_UPLOADS */
     WORK_LARGE_UPLOADS,
+    WORK_REWRITES, /* changes hosted indexes, and does other work for which such results wait */
+    WORK_LARGE_REWRITES,
     WORK_INDEXES, /* reads and composes indexes, and other documents that a client asks for */
     WORK_LARGE_INDEXES,
+    WORK_AUDITS, /* reads audit requests, and waits in the same way for MEMORY_AUDITS */
+    WORK_LOADS,  /* lets large files into memory, one after the other */
     WORK_SEARCHES,
     WORK_UPKEEP, /* long work of the node itself, such as inspecting the replica */
     WORK_WRITER, /* all writes to the replica (cluster/writer.c) */
@@ -35,15 +39,15 @@ MUST_USE bool work_try_submit(enum work_queue queue, struct work *work, struct l
 bool work_queue_full(enum work_queue queue);
 void work_queue_close(enum work_queue queue); /* for work_try_submit, when the process ends */
 
-/* The input of a parser, in bytes. It decides the queue, and the memory for which the work waits. */
+/* The input of a parser, in bytes. */
 struct work_input {
     size_t parsed;   /* is in memory as a whole */
     size_t streamed; /* is read piece by piece */
 };
-void work_submit_upload(struct work_input input, struct work *work, struct loop *home, work_fn *run,
-                        work_fn *done);
-void work_submit_index(struct work_input input, struct work *work, struct loop *home, work_fn *run,
-                       work_fn *done);
+/* Work that reads documents waits for its memory, and runs with a claim (claim.h). With a large input, it
+ * goes to the queue's LARGE twin if there is one. */
+void work_submit_parser(enum work_queue queue, struct work_input input, struct work *work, struct loop *home,
+                        work_fn *run, work_fn *done);
 
 void work_metrics(struct scrape *s);
 

@@ -337,10 +337,10 @@ static json_t *contents_open(const char *format, const char *repo, const char *p
 
     arena_init(&a);
     enum err e = sandbox_run(&contents_job, &o, &order, &(struct why){ "" });
-    json_t *contents =
-        e ? json_object() : json_incref(o.contents); /* the page still shows the index's facts */
+    json_t *contents = e ? NULL : json_incref(o.contents);
     arena_release(&a);
-    return contents;
+    /* The page of an unreadable file still shows the index's facts. */
+    return e && e != ERR_UNAVAILABLE ? json_object() : contents;
 }
 
 json_t *format_contents(const char *format, const char *repo, const char *path, int fd)

@@ -10,6 +10,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/base/work.h"
 #include "pantera/registry/admit.h"
 #include "pantera/registry/stage.h"
 #include "pantera/registry/task.h"
@@ -109,13 +110,14 @@ static void on_blob_fd(enum err e, const struct why *why, int fd, int64_t size, 
 {
     struct inspection *i = arg;
 
-    (void)why, (void)size;
+    (void)why;
     i->fd = fd;
     i->err = e;
     if (e)
         on_inspected(&i->work);
     else
-        work_submit(&i->work, &i->task.worker->loop, inspect, on_inspected);
+        work_submit_parser(WORK_INDEXES, (struct work_input){ .streamed = (size_t)size }, &i->work,
+                           &i->task.worker->loop, inspect, on_inspected);
 }
 
 static bool on_blob_here(struct http_request *req, const struct repo *repo)

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/base/work.h"
 #include "pantera/registry/background.h"
 #include "pantera/registry/if_match.h"
 #include "pantera/registry/parts.h"
@@ -237,7 +238,8 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
     hex_encode(u->sha256, 32, u->hex);
     u->data = arena_memdup(&u->task.arena, data ? data : "", size);
     u->size = size;
-    work_submit(&u->work, &u->task.worker->loop, parse, on_parsed);
+    work_submit_parser(WORK_REWRITES, (struct work_input){ .parsed = size }, &u->work, &u->task.worker->loop,
+                       parse, on_parsed);
 }
 
 static void unpush(struct http_request *req, const struct repo *repo, const char *image,

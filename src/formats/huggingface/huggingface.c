@@ -5,6 +5,7 @@
  *   on_body, if the route needs the body → the route's handler */
 #include <string.h>
 
+#include "pantera/base/budget.h"
 #include "pantera/base/json.h"
 #include "pantera/http/agent.h"
 #include "pantera/registry/reach.h"
@@ -61,13 +62,18 @@ static void on_body(struct http_request *req, char *data, size_t size, enum err 
 {
     struct routed_call *routed = arg;
     struct hub_call *call = &routed->call;
+    struct why why = { "" };
 
+    if (e == OK) {
+        budget_begin_on_loop(size);
+        call->json = json_in(call->arena, json_read_foreign(data, size, 0, NULL));
+        e = budget_end(OK, "the request body", &why);
+    }
     if (e != OK) {
-        reply_fail(req, e, NULL);
+        reply_fail(req, e, &why);
         return;
     }
     call->body = size ? data : "";
-    call->json = json_in(call->arena, json_read_foreign(data, size, 0, NULL));
     if (routed->route->body == BODY_JSON && size && !json_is_object(call->json)) {
         reply_fail_text(req, ERR_BAD_REQUEST, "expected a JSON object");
         return;

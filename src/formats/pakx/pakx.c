@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
@@ -112,10 +113,16 @@ struct body {
 
 static void on_body(struct http_request *req, char *data, size_t size, enum err e, void *arg)
 {
-    json_t *body = e ? NULL : json_in(&req->arena, json_read(data, size, 0, NULL));
+    struct why why = { "" };
+    json_t *body = NULL;
 
+    if (!e) {
+        budget_begin_on_loop(size);
+        body = json_in(&req->arena, json_read(data, size, 0, NULL));
+        e = budget_end(OK, "the request body", &why);
+    }
     if (e)
-        reply_fail(req, e, NULL);
+        reply_fail(req, e, &why);
     else if (!json_is_object(body))
         reply_fail_text(req, ERR_BAD_REQUEST, "expected a JSON object");
     else

@@ -115,8 +115,8 @@ static void on_opened(enum err e, const struct why *why, int fd, int64_t size, v
 
     s->reading = (struct reading){ .fd = fd, .size = size, .arena = &s->task.arena };
     if (e == OK) {
-        work_submit_index((struct work_input){ .streamed = (size_t)size }, &s->work, &s->task.worker->loop,
-                          search_run, search_end);
+        work_submit_parser(WORK_INDEXES, (struct work_input){ .streamed = (size_t)size }, &s->work,
+                           &s->task.worker->loop, search_run, search_end);
         return;
     }
     /* NOT_FOUND would say that upstream lacks the archive, but it has only just been evicted. */

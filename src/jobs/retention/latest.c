@@ -48,7 +48,7 @@ static enum err releases_load(struct judge *j, struct arena *a, const char *pack
     enum err e = document_read(j, a, path, &text, why);
     if (e == OK && text.length) {
         struct why cause = { "" };
-        budget_begin(text.length);
+        budget_begin_waiting(text.length);
         e = budget_end(package_read_releases(j->model, a, package, text.data, text.length, ret, &cause), "it",
                        &cause);
         if (e != OK)

@@ -60,7 +60,7 @@ static enum err links_parse(struct judge *j, struct arena *a, const char *path, 
     json_t *needs = json_object_get(links, "needs");
     struct why cause = { "" };
 
-    budget_begin(text->length);
+    budget_begin_waiting(text->length);
     enum err e = j->model->links(a, path, text->length ? text->data : "", text->length, needs,
                                  json_object_get(links, "offers"), &cause);
     if (e) {

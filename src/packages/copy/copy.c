@@ -314,8 +314,8 @@ static void on_target_loaded(enum err e, const struct why *why, const char *data
     if (e && e != ERR_NOT_FOUND)
         copying_end(c, e, why);
     else
-        work_submit_upload((struct work_input){ .parsed = s->source.size + s->target.size }, &c->work,
-                           &c->task.worker->loop, item_read, on_item_read);
+        work_submit_parser(WORK_REWRITES, (struct work_input){ .parsed = s->source.size + s->target.size },
+                           &c->work, &c->task.worker->loop, item_read, on_item_read);
 }
 
 static void on_source_loaded(enum err e, const struct why *why, const char *data, size_t size,
@@ -331,7 +331,8 @@ static void on_source_loaded(enum err e, const struct why *why, const char *data
     }
     side_keep(c, &s->source, data, size, digests);
     if (!s->item.document && !entries_differ(s))
-        work_submit_to(WORK_UPLOADS, &c->work, &c->task.worker->loop, item_read, on_item_read);
+        work_submit_parser(WORK_REWRITES, (struct work_input){ .parsed = size }, &c->work,
+                           &c->task.worker->loop, item_read, on_item_read);
     else if (repos_get(c, &from, &to))
         registry_load(c->task.worker, to, s->item.to, item_limit(&s->item), on_target_loaded, c);
 }

@@ -103,7 +103,8 @@ static void on_opened(enum err e, const struct why *why, int fd, int64_t size, v
     if (e)
         r->done(r->copying);
     else
-        work_submit_to(WORK_UPLOADS, &r->work, &r->copying->task.worker->loop, needs_read, on_needs_read);
+        work_submit_parser(WORK_REWRITES, (struct work_input){ .streamed = (size_t)size }, &r->work,
+                           &r->copying->task.worker->loop, needs_read, on_needs_read);
 }
 
 void left_behind_find(struct copying *c, const struct repo *from, void (*done)(struct copying *c))

@@ -29,7 +29,7 @@ static void text_end(struct body *b, const char *name, struct buf *text)
         memcpy(data, text->data, text->length);
     u->parts = arena_grow(&u->arena, u->parts, u->part_count, sizeof *u->parts);
     u->parts[u->part_count++] = (struct part){ name, data, text->length };
-    buf_clear(text);
+    buf_free(text);
 }
 
 /* --- forms --- */
@@ -131,13 +131,27 @@ enum err body_init(struct body *b, const char *content_type, struct why *why)
     return b->kind->body == PUBLISH_FORM ? multipart_init(&b->multipart, content_type, &calls, b, why) : OK;
 }
 
-enum err body_feed(struct body *b, const void *data, size_t size, struct why *why)
+static enum err divide(struct body *b, const void *data, size_t size, struct why *why)
 {
     switch (b->kind->body) {
     case PUBLISH_FORM: return multipart_feed(&b->multipart, data, size, why);
     case PUBLISH_JSON: return json_file_feed(&b->json, data, size, why);
     default: return frames_feed(b, data, size, why);
     }
+}
+
+enum err body_feed(struct body *b, const void *data, size_t size, struct why *why)
+{
+    enum err e = divide(b, data, size, why);
+
+    if (!e)
+        e = body_memory_grow(&b->memory, b->text_size + b->json.kept.length, why);
+    if (e) { /* The rest of the body can take long to arrive. */
+        buf_free(&b->text);
+        buf_free(&b->json.kept);
+        body_memory_release(&b->memory);
+    }
+    return e;
 }
 
 enum err body_finish(struct body *b, struct why *why)
@@ -158,4 +172,5 @@ void body_free(struct body *b)
     if (b->kind->body == PUBLISH_JSON)
         json_file_free(&b->json);
     buf_free(&b->text);
+    body_memory_release(&b->memory);
 }

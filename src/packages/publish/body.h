@@ -4,6 +4,7 @@
 #ifndef PACKAGES_BODY_H
 #define PACKAGES_BODY_H
 
+#include "pantera/base/memory.h"
 #include "pantera/packages/multipart.h"
 #include "pantera/packages/package.h"
 #include "src/packages/publish/json_file.h"
@@ -18,6 +19,7 @@ struct body {
     bool in_file;
     struct buf text; /* the current part, unless it is the file */
     size_t text_size;
+    struct body_memory memory; /* of all texts */
     struct multipart multipart;
     struct json_file json;
     unsigned char length[4]; /* of a frame */

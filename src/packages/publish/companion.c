@@ -41,8 +41,8 @@ static void on_open(enum err e, const struct why *why, int fd, int64_t size, voi
     }
     struct verification *v = arena_alloc(&p->upload.arena, sizeof *v);
     *v = (struct verification){ .publication = p, .fd = fd, .size = size };
-    work_submit_upload((struct work_input){ .streamed = (size_t)size }, &v->work, &p->worker->loop, verify,
-                       on_verified);
+    work_submit_parser(WORK_REWRITES, (struct work_input){ .streamed = (size_t)size }, &v->work,
+                       &p->worker->loop, verify, on_verified);
 }
 
 void companion_verify(struct publication *p)

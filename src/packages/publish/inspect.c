@@ -209,6 +209,7 @@ enum err inspect_run(struct publication *p, int fd, struct why *why)
         .repo = u->repo,
         .file = u->file_name && *u->file_name ? u->file_name : u->path,
         .arena = &u->arena,
+        .share = MEMORY_UPLOADS,
         .input_bytes = fd < 0 ? 0 : file_bytes(u),
         .content = fd < 0 ? (const void *)u->parts->data : u->digests->sha256,
         .content_size = fd < 0 ? u->parts->size : sizeof u->digests->sha256,

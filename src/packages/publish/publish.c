@@ -346,6 +346,15 @@ static void on_unread_inspected(struct work *work)
     on_inspected(p->err, &p->why, p);
 }
 
+static struct work_input texts_input(const struct upload *u)
+{
+    struct work_input input = { 0 };
+
+    for (unsigned i = 0; i < u->part_count; i++)
+        input.parsed += u->parts[i].size;
+    return input;
+}
+
 static void inspect_enter(struct publication *p)
 {
     struct upload *u = &p->upload;
@@ -358,7 +367,8 @@ static void inspect_enter(struct publication *p)
     if (p->file && !p->kind->file_unread)
         stage_look(p->file, INT64_MAX, publication_inspect, on_inspected, p);
     else
-        work_submit_to(WORK_UPLOADS, &p->work, &p->worker->loop, inspect_unread, on_unread_inspected);
+        work_submit_parser(WORK_UPLOADS, texts_input(u), &p->work, &p->worker->loop, inspect_unread,
+                           on_unread_inspected);
 }
 
 /* --- SEAL --- */

@@ -355,7 +355,11 @@ static void on_make(struct work *work)
 
 static void build_make(struct build *b)
 {
-    work_submit_to(WORK_UPLOADS, &b->work, &b->worker->loop, make, on_make);
+    struct work_input input = { 0 };
+
+    for (unsigned i = 0; i < b->make.file_count; i++)
+        input.parsed += b->make.files[i]->data.length;
+    work_submit_parser(WORK_REWRITES, input, &b->work, &b->worker->loop, make, on_make);
 }
 
 /* --- BEGIN --- */

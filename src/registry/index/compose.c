@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Composes documents on the pool; composed.c keeps them. */
-#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,7 +19,6 @@
 
 #define DOCUMENT_MOST MIB(256) /* in memory */
 #define SPOOL_SOURCES KIB(32)  /* smaller sources get no file for their result */
-#define TRIM_FROM MIB(2)       /* after parsing so many bytes, give memory back to the system */
 
 struct composing {
     struct work work;
@@ -153,8 +151,6 @@ static void compose_run(struct work *work)
     if (m->fd >= 0 && (m->err || !m->spool.size))
         close(m->fd);
     buf_free(&m->out);
-    if (read >= TRIM_FROM)
-        malloc_trim(0);
 }
 
 static const char *kept(struct composed *c, const char *s)
@@ -267,5 +263,6 @@ void composed_make(struct composed *c, struct worker *w, const unsigned char key
         m->parts[i] = sources[i]->pub;
         m->parts[i].reach = reach_copy(&m->arena, d->reach);
     }
-    work_submit_index(sources_input(m->parts, count), &m->work, &w->loop, compose_run, on_composed);
+    work_submit_parser(WORK_INDEXES, sources_input(m->parts, count), &m->work, &w->loop, compose_run,
+                       on_composed);
 }

@@ -13,11 +13,13 @@
 #include <string.h>
 
 #include "pantera/base/buf.h"
+#include "pantera/base/claim.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "pantera/base/work.h"
 #include "pantera/http/record.h"
 #include "pantera/http/tether.h"
 #include "pantera/meta/repositories/settings.h"
@@ -156,6 +158,49 @@ static void on_packed(struct compose_wait *wait, struct composed *packed)
     gather_answer(g, g->text);
 }
 
+#define READ_AT_ONCE_BELOW KIB(256)
+
+/* A format parses the document on the loop, which cannot wait for memory. So the pool waits, and passes its
+ * claim on as a promise. */
+struct reading_turn {
+    struct work work;
+    struct gather *gather;
+    struct composed *composed;
+    size_t promised; /* 0: the node has no memory */
+};
+
+static void turn_take(struct work *work)
+{
+    struct reading_turn *t = container_of(work, struct reading_turn, work);
+
+    t->promised = claim_cover(claim_estimate(t->composed->size), 0) ? claim_pass_on() : 0;
+}
+
+static void on_turn(struct work *work)
+{
+    struct reading_turn *t = container_of(work, struct reading_turn, work);
+    struct why why;
+
+    if (t->promised) {
+        gather_answer(t->gather, t->composed);
+    } else {
+        gather_fail(t->gather, memory_refuse(&why), &why);
+        composed_release(t->composed);
+    }
+    memory_withdraw(t->promised);
+    free(t);
+}
+
+static void turn_await(struct gather *g, struct composed *c)
+{
+    struct reading_turn *t = malloc(sizeof *t);
+
+    check(t != NULL);
+    *t = (struct reading_turn){ .gather = g, .composed = c };
+    work_submit_parser(WORK_INDEXES, (struct work_input){ .parsed = c->size }, &t->work, &g->worker->loop,
+                       turn_take, on_turn);
+}
+
 /* Takes the reference to `c`. Ranges count the bytes of the text. */
 static void gather_end(struct gather *g, struct composed *c)
 {
@@ -164,6 +209,10 @@ static void gather_end(struct gather *g, struct composed *c)
     if (g->done && c->err == OK && kind->is_for_client && kind->is_for_client(c->data, c->size)) {
         g->done = NULL;
         g->failed = reply_fail;
+    }
+    if (g->req && g->done && c->err == OK && c->size >= READ_AT_ONCE_BELOW) {
+        turn_await(g, c);
+        return;
     }
     if (!g->req || g->done || c->err || !composed_is_packable(c) || !http_accepts_gzip(g->req) ||
         (composed_serves_ranges(c) && http_header(g->req, "range"))) {

@@ -199,7 +199,8 @@ static void on_read(struct source *s, void *survey)
     if (!v->parent) /* The format derives the paths of the content from the document's own. */
         v->document.path = v->comparison->source->document->path;
     if (v->err == OK)
-        work_submit_index(sources_input(&s->pub, 1), &v->work, &s->worker->loop, survey_list, on_listed);
+        work_submit_parser(WORK_INDEXES, sources_input(&s->pub, 1), &v->work, &s->worker->loop, survey_list,
+                           on_listed);
     else
         survey_end(v);
 }

@@ -104,6 +104,7 @@ struct composed *composed_packed(struct composed *text, struct worker *w, struct
     p->text = text;
     p->packed = making;
     p->folder = w->config->cache_dir;
-    work_submit_index((struct work_input){ .streamed = text->size }, &p->work, &w->loop, pack_run, on_packed);
+    work_submit_parser(WORK_INDEXES, (struct work_input){ .streamed = text->size }, &p->work, &w->loop,
+                       pack_run, on_packed);
     return NULL;
 }

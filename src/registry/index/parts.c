@@ -122,7 +122,8 @@ void parts_read(struct source *s, void (*done)(struct source *s))
     p->whole = s;
     p->done = done;
     s->parts = p;
-    work_submit_index(sources_input(&s->pub, 1), &p->work, &s->worker->loop, list_run, on_listed);
+    work_submit_parser(WORK_INDEXES, sources_input(&s->pub, 1), &p->work, &s->worker->loop, list_run,
+                       on_listed);
 }
 
 void parts_free(struct parts *p)

@@ -98,7 +98,8 @@ static void on_copy_read(struct source *copy, void *note)
     n->copy = copy;
     if (proxy)
         n->history = registry_target_history(copy->worker, &copy->arena, proxy, copy->document);
-    work_submit_index(sources_input(&copy->pub, 1), &n->work, &copy->worker->loop, note_run, on_noted);
+    work_submit_parser(WORK_INDEXES, sources_input(&copy->pub, 1), &n->work, &copy->worker->loop, note_run,
+                       on_noted);
 }
 
 void targets_note(struct worker *w, const struct repo *proxy, const struct document *d, json_t *args,

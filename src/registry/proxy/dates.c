@@ -264,8 +264,8 @@ static void on_wanted(struct work *work)
 
 static void dates_want(struct dates *d)
 {
-    work_submit_index(sources_input(&d->source->pub, 1), &d->work, &d->source->worker->loop, want_run,
-                      on_wanted);
+    work_submit_parser(WORK_INDEXES, sources_input(&d->source->pub, 1), &d->work, &d->source->worker->loop,
+                       want_run, on_wanted);
 }
 
 void dates_learn(struct source *s, void (*done)(struct source *s))

@@ -7,6 +7,7 @@
 
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
+#include "pantera/base/memory.h"
 #include "pantera/base/text.h"
 #include "pantera/http/record.h"
 #include "pantera/meta/repositories/repository.h"
@@ -102,7 +103,7 @@ static bool on_data(struct upstream_request *r, const void *data, size_t size)
 {
     struct forward *w = r->arg;
 
-    if (w->read && buf_add(&w->collected, data, size) != OK)
+    if (w->read && (!memory_has_room(size) || buf_add(&w->collected, data, size) != OK))
         upstream_cancel(r);
     if (!w->req || !w->begun)
         return true;

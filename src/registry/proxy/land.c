@@ -297,8 +297,8 @@ static void land_unstored(struct flight *f)
     u->kinds = f->stage->kinds;
     f->scratch->refs++;
     f->job = &u->job;
-    work_submit_upload((struct work_input){ .streamed = u->job.size }, &u->job.work, &f->worker->loop,
-                       unstored_run, on_unstored);
+    work_submit_parser(WORK_INDEXES, (struct work_input){ .streamed = u->job.size }, &u->job.work,
+                       &f->worker->loop, unstored_run, on_unstored);
 }
 
 /* --- with new bytes --- */

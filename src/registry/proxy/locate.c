@@ -235,7 +235,8 @@ static void on_index_read(struct source *s, void *arg)
         locate_none(l, s->outcome);
     } else {
         l->stale = s->stale && !l->index.forever;
-        work_submit_index(sources_input(&s->pub, 1), &l->work, &l->worker->loop, locate_run, on_located);
+        work_submit_parser(WORK_INDEXES, sources_input(&s->pub, 1), &l->work, &l->worker->loop, locate_run,
+                           on_located);
     }
 }
 

@@ -122,8 +122,8 @@ static void on_twin_opened(enum err e, const struct why *why, int fd, int64_t si
 
     t->fd = fd;
     if (e == OK)
-        work_submit_index((struct work_input){ .streamed = (size_t)size }, &t->work, &t->task.worker->loop,
-                          twin_digest, on_twin_digested);
+        work_submit_parser(WORK_INDEXES, (struct work_input){ .streamed = (size_t)size }, &t->work,
+                           &t->task.worker->loop, twin_digest, on_twin_digested);
     else
         search_end(t);
 }

@@ -33,7 +33,7 @@ static void prefix_digest_run(struct work *work)
 
 void prefix_digest_submit(struct prefix_digest *d, struct worker *w, void (*done)(struct work *work))
 {
-    work_submit_upload((struct work_input){ .streamed = (size_t)d->size }, &d->work, &w->loop,
+    work_submit_parser(WORK_INDEXES, (struct work_input){ .streamed = (size_t)d->size }, &d->work, &w->loop,
                        prefix_digest_run, done);
 }
 

@@ -157,7 +157,8 @@ static void on_body_open(enum err e, const struct why *why, int fd, int64_t size
     body->fd = e == OK ? fd : -1;
     body->in_file = body->fd >= 0;
     body->size = (size_t)size;
-    work_submit_index(sources_input(body, 1), &v->job.work, v->home, validate_run, on_validated);
+    work_submit_parser(WORK_INDEXES, sources_input(body, 1), &v->job.work, v->home, validate_run,
+                       on_validated);
 }
 
 bool validation_is_over(struct flight *f)

@@ -103,8 +103,8 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
     c->call.data = arena_memdup(&c->task.arena, data ? data : "", size + 1);
     c->call.size = size;
     record_wait(c->task.req, WAIT_SANDBOX);
-    work_submit_index((struct work_input){ .parsed = size }, &c->work, &c->task.worker->loop, descriptor_run,
-                      descriptor_end);
+    work_submit_parser(WORK_INDEXES, (struct work_input){ .parsed = size }, &c->work, &c->task.worker->loop,
+                       descriptor_run, descriptor_end);
 }
 
 void descriptor_check(struct http_request *req, const struct repo *repo, struct warm_entry *entry,

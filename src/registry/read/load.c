@@ -8,11 +8,16 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "pantera/base/claim.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/memory.h"
+#include "pantera/base/work.h"
 #include "pantera/meta/artifacts/document_tail.h"
 #include "pantera/registry/mend.h"
 #include "src/registry/proxy/unstored.h"
 #include "src/registry/write/staging.h"
+
+#define LARGE_FROM KIB(256) /* a smaller file never waits for memory */
 
 enum err registry_stat(struct registry *r, struct arena *a, const struct repo *repo, const char *path,
                        struct registry_stat *ret)
@@ -53,6 +58,7 @@ struct load {
     struct digest_values digests;
     int64_t size;
     struct buf data;
+    size_t reserved; /* in MEMORY_LOADS */
     struct buf tail; /* of a document; with it: */
     char type[32];
     unsigned char revision[32];
@@ -99,6 +105,7 @@ static void load_end(struct load *l, enum err e, const struct why *why)
         load_give(l, e, &text);
     buf_free(&l->data);
     buf_free(&l->tail);
+    memory_release(MEMORY_LOADS, l->reserved);
     free(l->path);
     free(l);
 }
@@ -292,6 +299,46 @@ static void load_open(struct load *l)
         l->open = true;
 }
 
+static void load_start(struct load *l)
+{
+    if (l->fd >= 0)
+        work_submit(&l->work, &l->worker->loop, read_file, on_read);
+    else
+        load_open(l);
+}
+
+/* Pool thread. */
+static void memory_await(struct work *work)
+{
+    struct load *l = container_of(work, struct load, work);
+
+    l->err = claim_await_load((size_t)l->size, &l->why);
+}
+
+static void on_memory(struct work *work)
+{
+    struct load *l = container_of(work, struct load, work);
+
+    if (l->err) {
+        load_end(l, l->err, &l->why);
+        return;
+    }
+    l->reserved = (size_t)l->size;
+    load_start(l);
+}
+
+static void load_admit(struct load *l)
+{
+    if (l->want_fd || l->size < (int64_t)LARGE_FROM) {
+        load_start(l);
+    } else if (claim_try_load((size_t)l->size)) {
+        l->reserved = (size_t)l->size;
+        load_start(l);
+    } else {
+        work_submit_to(WORK_LOADS, &l->work, &l->worker->loop, memory_await, on_memory);
+    }
+}
+
 /* l->fd is open already for an unstored copy. */
 static void load_begin(struct load *l, const char *store, const char *key, int64_t limit)
 {
@@ -305,15 +352,13 @@ static void load_begin(struct load *l, const char *store, const char *key, int64
                             (long long)l->size, (long long)limit));
     } else if (l->fd >= 0 && l->want_fd) {
         load_end_later(l, OK);
-    } else if (l->fd >= 0) {
-        work_submit(&l->work, &l->worker->loop, read_file, on_read);
-    } else if (l->size == 0 && !l->want_fd) {
+    } else if (l->fd < 0 && l->size == 0 && !l->want_fd) {
         (void)buf_puts(&l->data, "");
         load_end_later(l, OK);
-    } else if ((e = store_ref(l->worker->registry, store, &l->store, &l->why))) {
+    } else if (l->fd < 0 && (e = store_ref(l->worker->registry, store, &l->store, &l->why))) {
         load_end_later(l, e);
     } else {
-        load_open(l);
+        load_admit(l);
     }
 }
 

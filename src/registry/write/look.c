@@ -49,7 +49,8 @@ static void on_fd(enum err e, const struct why *why, int fd, int64_t size, void 
         return;
     }
     l->fd = fd;
-    work_submit_upload((struct work_input){ .streamed = (size_t)size }, &l->work, l->home, run, on_run);
+    work_submit_parser(WORK_UPLOADS, (struct work_input){ .streamed = (size_t)size }, &l->work, l->home, run,
+                       on_run);
 }
 
 static struct look *look_new(struct worker *w, stage_look_fn *look, stage_looked_cb *done, void *arg)

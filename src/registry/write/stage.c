@@ -13,12 +13,13 @@
  *           already asked during SEAL, as soon as the digest is known
  *   READY   until a commit names it (commit.c) or it is dropped
  *
- * Memory: two buffers, each of at most 256 KiB and a chunk. */
+ * Memory: two buffers, each of at most 256 KiB and a chunk. Among many uploads, each has only a chunk. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "pantera/base/limits.h"
+#include "pantera/base/memory.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/blob.h"
 #include "pantera/meta/artifacts/build_cache.h"
@@ -28,6 +29,7 @@
 #include "src/registry/write/staging.h"
 
 #define STAGE_FULL KIB(256)
+#define STAGE_SMALL KIB(32)
 /* A larger object enters the node's cache only when somebody reads it, because it displaces many others. */
 #define KEEP_BYTES_MAX MIB(32)
 
@@ -37,6 +39,8 @@ static void stage_free(struct stage *s)
         store_unref(s->worker->registry, s->store);
     free(s->buffers[0].data);
     free(s->buffers[1].data);
+    if (s->has_large_buffers)
+        memory_release(MEMORY_BUFFERS, 2 * STAGE_FULL);
     parking_free(s->parking);
     free(s->store_name);
     free(s);
@@ -483,6 +487,15 @@ static void buffer_append(struct stage_buffer *b, const void *data, size_t size)
     b->size += size;
 }
 
+static bool buffer_has_room(struct stage *s)
+{
+    size_t size = s->buffers[!s->writing].size;
+
+    if (size >= STAGE_SMALL && !s->has_large_buffers)
+        s->has_large_buffers = memory_reserve(MEMORY_BUFFERS, 2 * STAGE_FULL);
+    return size < (s->has_large_buffers ? STAGE_FULL : STAGE_SMALL);
+}
+
 bool stage_write(struct stage *s, const void *data, size_t size, void (*on_room)(struct stage *s, void *arg),
                  void *arg)
 {
@@ -508,7 +521,7 @@ bool stage_write(struct stage *s, const void *data, size_t size, void (*on_room)
     if (size)
         buffer_append(fill, data, size);
     stage_pump(s);
-    if (s->buffers[!s->writing].size < STAGE_FULL || s->state == STAGE_BROKEN)
+    if (s->state == STAGE_BROKEN || buffer_has_room(s))
         return true;
     s->on_room = on_room;
     s->room_arg = arg;

@@ -34,6 +34,7 @@ struct stage {
     bool large;              /* not a document of ours: refused while space is short */
     bool blob_open, touched; /* touched: something may be stored under the key */
     struct stage_buffer buffers[2];
+    bool has_large_buffers;             /* and their bytes in MEMORY_BUFFERS */
     unsigned writing;                   /* index of the buffer that the store reads while `busy` */
     bool busy, ended, dropped, adopted; /* adopted: somebody else owns the key */
     enum err err;

@@ -316,8 +316,8 @@ static void update_apply(struct update *u)
     buf_init(&u->out, u->order.limit);
     u->out_open = true;
     tail_excerpt_init(&u->excerpt, u->order.key, u->order.limit);
-    work_submit_upload((struct work_input){ .parsed = u->size + u->order.input_bytes }, &u->work,
-                       &u->worker->loop, apply, on_applied);
+    work_submit_parser(WORK_REWRITES, (struct work_input){ .parsed = u->size + u->order.input_bytes },
+                       &u->work, &u->worker->loop, apply, on_applied);
 }
 
 static void on_rebuilt(enum err e, const struct why *why, void *arg)

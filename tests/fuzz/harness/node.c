@@ -152,15 +152,8 @@ STAND_IN(void, work_submit_to, enum work_queue queue, struct work *work, struct 
     done(work);
 }
 
-STAND_IN(void, work_submit_upload, struct work_input input, struct work *work, struct loop *home,
-         work_fn *run, work_fn *done)
-{
-    run(work);
-    done(work);
-}
-
-STAND_IN(void, work_submit_index, struct work_input input, struct work *work, struct loop *home, work_fn *run,
-         work_fn *done)
+STAND_IN(void, work_submit_parser, enum work_queue queue, struct work_input input, struct work *work,
+         struct loop *home, work_fn *run, work_fn *done)
 {
     run(work);
     done(work);

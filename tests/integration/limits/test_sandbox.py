@@ -141,7 +141,8 @@ def test_a_helper_is_confined_and_has_no_secret(admin):
         memory = memory_of(pid)
         assert not [s for s in (bytes.fromhex(text), text.encode(), SECRET.encode()) if s in memory]
     for pid in helpers:
-        wait_until("the job's files are closed", lambda p=pid: len(os.listdir(f"/proc/{p}/fd")) == 3)
+        # It keeps the standard descriptors, and one from which it reads its own memory use.
+        wait_until("the job's files are closed", lambda p=pid: len(os.listdir(f"/proc/{p}/fd")) == 4)
 
 
 def test_the_sandbox_ends_with_a_killed_node(make_node):

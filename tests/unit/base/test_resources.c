@@ -81,24 +81,12 @@ static void without_limits_the_machine_counts(void **state)
     assert_int_equal(r.cores, machine.cores);
 }
 
-static void only_an_unused_share_grants_more_than_it_has(void **state)
-{
-    resources_set((struct resources){ .cores = 1, .memory_bytes = MIB(160) });
-    assert_true(memory_reserve(MEMORY_UPLOADS, MIB(100)));
-    assert_false(memory_reserve(MEMORY_UPLOADS, 1));
-    memory_release(MEMORY_UPLOADS, MIB(100));
-    assert_true(memory_reserve(MEMORY_UPLOADS, MIB(6)));
-    assert_true(memory_reserve(MEMORY_UPLOADS, MIB(4)));
-    assert_false(memory_reserve(MEMORY_UPLOADS, 1));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(version_2_has_the_least_limit_of_all_parents),
         cmocka_unit_test(version_1_is_found_under_a_path_of_the_host),
         cmocka_unit_test(without_limits_the_machine_counts),
-        cmocka_unit_test(only_an_unused_share_grants_more_than_it_has),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

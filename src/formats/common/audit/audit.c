@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "pantera/archive.h"
+#include "pantera/base/budget.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/strbuf.h"
@@ -102,6 +103,8 @@ struct answer_task {
     const char *notice; /* a header, or NULL */
     bool upstream_failed, other_failed;
     json_t *answer;
+    enum err err;
+    struct why why;
 };
 
 void *audit_merger(struct http_request *req, const struct repo *repo, audit_merge_fn *merge, json_t *ours)
@@ -206,10 +209,8 @@ void audit_join_lists(json_t *answer, json_t *more)
     }
 }
 
-/* Pool thread. */
-static void answer_merge(struct work *work)
+static void answers_merge(struct answer_task *t)
 {
-    struct answer_task *t = container_of(work, struct answer_task, work);
     struct arena *a = &t->task.arena;
     const json_t *text;
     size_t i;
@@ -233,6 +234,16 @@ static void answer_merge(struct work *work)
         t->answer = json_in(a, json_object());
     }
     t->merger.merge(a, t->answer, t->merger.ours);
+}
+
+/* Pool thread. */
+static void answer_merge(struct work *work)
+{
+    struct answer_task *t = container_of(work, struct answer_task, work);
+
+    budget_begin(t->upstream_size + t->merger.others_bytes);
+    answers_merge(t);
+    t->err = budget_end(OK, "the upstream's audit report", &t->why);
 }
 
 /* In the answer itself, it follows earlier warnings and upstream's. */
@@ -296,7 +307,9 @@ static void on_merged(struct work *work)
 {
     struct answer_task *t = container_of(work, struct answer_task, work);
 
-    if (t->task.req)
+    if (t->task.req && t->err)
+        reply_fail(t->task.req, t->err == ERR_TOO_BIG ? ERR_UPSTREAM : t->err, &t->why);
+    else if (t->task.req)
         merged_reply(t);
     task_free(&t->task);
 }
@@ -308,7 +321,7 @@ static void answer_submit(struct answer_task *t, const struct merger *merger)
     t->merger = *merger;
     json_in(&t->task.arena, json_incref(merger->ours)); /* the request can end before the pool's work */
     json_in(&t->task.arena, json_incref(merger->others));
-    work_submit_index(input, &t->work, &t->task.worker->loop, answer_merge, on_merged);
+    work_submit_parser(WORK_REWRITES, input, &t->work, &t->task.worker->loop, answer_merge, on_merged);
 }
 
 void audit_answer(struct http_request *req, enum err e, const struct why *why, const char *data, size_t size,

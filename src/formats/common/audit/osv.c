@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/format.h"
@@ -194,8 +195,10 @@ static void on_queries(struct http_request *req, char *data, size_t size, enum e
         reply_fail(req, e ? e : ERR_NOT_FOUND, NULL);
         return;
     }
+    budget_begin_on_loop(size);
     e = queries_read(&req->arena, repo, json_in(&req->arena, json_read(data, size, 0, NULL)), call, names,
                      &why);
+    e = budget_end(e, "the request body", &why);
     if (e == OK && !registry_has_findings(req, repo)) /* an empty answer would look like a clean audit */
         e = fail(&why, ERR_NOT_FOUND,
                  "an audit requires a proxy or a third-party repository, and imported advisories for %s",

@@ -223,9 +223,12 @@ enum err file_inventory_read(struct file_inventory *v, struct why *why)
 {
     if (v->is_scan)
         v->format = v->repo = v->path = "";
-    const struct sandbox_order order = {
-        .repo = v->repo, .file = v->path, .arena = v->arena, .input_bytes = v->size, .blame = ERR_BAD_REQUEST
-    };
+    const struct sandbox_order order = { .repo = v->repo,
+                                         .file = v->path,
+                                         .arena = v->arena,
+                                         .share = v->is_scan ? MEMORY_UPLOADS : MEMORY_NONE,
+                                         .input_bytes = v->size,
+                                         .blame = ERR_BAD_REQUEST };
 
     return sandbox_run(&inventory_job, v, &order, why);
 }

@@ -190,7 +190,8 @@ static void loads_start(struct loading *l)
         registry_load(l->task.worker, repo, load->path, MANIFEST_LIMIT, on_loaded, load);
     }
     if (!l->running)
-        work_submit_to(WORK_INDEXES, &l->work, &l->task.worker->loop, describe_run, on_described);
+        work_submit_parser(WORK_INDEXES, (struct work_input){ .parsed = l->loaded_bytes }, &l->work,
+                           &l->task.worker->loop, describe_run, on_described);
 }
 
 void oci_images(struct http_request *req, const struct repo *repo, const char *name, const char *reference,

@@ -353,7 +353,7 @@ static void signature_next(struct signature_check *s)
            s->signatures[s->signature_at].image->verdict == COSIGN_TRUSTED)
         s->signature_at++;
     if (s->signature_at == s->signature_count)
-        work_submit_to(WORK_UPLOADS, &s->work, &s->worker->loop, judge, on_judged);
+        work_submit_to(WORK_REWRITES, &s->work, &s->worker->loop, judge, on_judged);
     else
         registry_look(s->worker, from, layer_path(s, s->signatures[s->signature_at].layer.digest),
                       SIGNATURE_BYTES_MAX, signature_verify, on_verified, s);
@@ -380,5 +380,5 @@ void oci_signatures_check(struct copy_plan *plan, struct worker *w, const struct
                                    .arena = plan->arena,
                                    .keys = arena_strdup(plan->arena, keys),
                                    .done = done };
-    work_submit_to(WORK_UPLOADS, &s->work, &w->loop, list, on_listed);
+    work_submit_to(WORK_REWRITES, &s->work, &w->loop, list, on_listed);
 }

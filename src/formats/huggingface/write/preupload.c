@@ -140,7 +140,8 @@ void hub_preupload(struct hub_call *call, const struct repo *repo)
     p->answers = json_in(&p->task.arena, json_array());
     p->shards_need_lfs = shards_need_lfs(call);
     p->inline_room = INLINE_BYTES;
-    work_submit_to(WORK_UPLOADS, &p->work, &p->task.worker->loop, preupload_run, on_preupload_done);
+    work_submit_parser(WORK_UPLOADS, (struct work_input){ .streamed = LIMIT_API_BODY }, &p->work,
+                       &p->task.worker->loop, preupload_run, on_preupload_done);
 }
 
 /* --- the other questions --- */

@@ -10,9 +10,11 @@
 #include <string.h>
 
 #include "pantera/archive.h"
+#include "pantera/base/budget.h"
 #include "pantera/base/ids.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/memory.h"
 #include "pantera/base/work.h"
 #include "pantera/registry/denied.h"
 #include "pantera/registry/document.h"
@@ -40,6 +42,7 @@ struct audit {
     bool bulk;
     char *path;
     struct buf list; /* as the client sent it */
+    size_t text_bytes, parsed_bytes;
     struct audit_proxy *proxies;
     unsigned proxy_count;
     json_t *json, *names, *findings;
@@ -89,11 +92,26 @@ static bool is_dense(const struct buf *list)
     return values > VALUES_MOST / VALUE_BYTES;
 }
 
+static enum err list_parse(struct audit *a)
+{
+    const char *name;
+    json_t *value;
+
+    a->json = json_read(a->list.data ? a->list.data : "", a->list.length, 0, NULL);
+    if (!json_is_object(a->json))
+        return fail(&a->why, ERR_BAD_REQUEST, "expected a JSON object, optionally compressed with gzip");
+    a->names = npm_audit_names(a->json, a->bulk);
+    a->name = calloc(json_object_size(a->names) + 1, sizeof *a->name);
+    a->private = calloc(json_object_size(a->names) + 1, sizeof *a->private);
+    check(a->name && a->private);
+    json_object_foreach (a->names, name, value)
+        a->name[a->count++] = name;
+    return OK;
+}
+
 static void audit_read(struct work *work)
 {
     struct audit *a = container_of(work, struct audit, work);
-    const char *name;
-    json_t *value;
 
     if (a->list.length > 1 && memcmp(a->list.data, "\x1f\x8b", 2) == 0)
         a->err = unpack(&a->list, &a->why);
@@ -101,18 +119,12 @@ static void audit_read(struct work *work)
         a->err = fail(&a->why, ERR_TOO_BIG, "the audit request has too many entries");
     if (a->err)
         return;
-    a->json = json_read(a->list.data ? a->list.data : "", a->list.length, 0, NULL);
+    a->text_bytes = a->list.length;
+    budget_begin(a->text_bytes);
+    a->err = list_parse(a);
+    a->parsed_bytes = budget_memory_used();
+    a->err = budget_end(a->err, "the audit request", &a->why);
     buf_free(&a->list);
-    if (!json_is_object(a->json)) {
-        a->err = fail(&a->why, ERR_BAD_REQUEST, "expected a JSON object, optionally compressed with gzip");
-        return;
-    }
-    a->names = npm_audit_names(a->json, a->bulk);
-    a->name = calloc(json_object_size(a->names) + 1, sizeof *a->name);
-    a->private = calloc(json_object_size(a->names) + 1, sizeof *a->private);
-    check(a->name && a->private);
-    json_object_foreach (a->names, name, value)
-        a->name[a->count++] = name;
 }
 
 /* Makes a random replacement for each private name, which matches no upstream package. */
@@ -289,7 +301,8 @@ static void audit_judge(struct task *task)
     if (a->judged < a->count)
         loop_post(&a->task.worker->loop, &a->turn);
     else
-        work_submit_to(WORK_INDEXES, &a->work, &a->task.worker->loop, audit_write, audit_written);
+        work_submit_parser(WORK_REWRITES, (struct work_input){ .parsed = a->text_bytes }, &a->work,
+                           &a->task.worker->loop, audit_write, audit_written);
 }
 
 static void audit_was_read(struct work *work)
@@ -298,6 +311,8 @@ static void audit_was_read(struct work *work)
 
     for (unsigned i = 0; i < a->proxy_count; i++)
         a->proxies[i].denied = arena_alloc(&a->task.arena, (a->count + 1) * sizeof(bool));
+    if (a->task.req) /* The list is merged into the answer, so it can outlive this task. */
+        memory_keep(MEMORY_AUDITS, &a->task.req->arena, a->parsed_bytes);
     if (a->err)
         audit_end(a, a->err);
     else
@@ -334,7 +349,8 @@ static void on_list(struct http_request *req, char *data, size_t size, enum err 
     check(a->path != NULL);
     buf_init(&a->list, PACKED_MOST);
     (void)buf_add(&a->list, data, size); /* the request may end while the pool reads it */
-    work_submit_to(WORK_INDEXES, &a->work, &a->task.worker->loop, audit_read, audit_was_read);
+    work_submit_parser(WORK_AUDITS, (struct work_input){ .parsed = size }, &a->work, &a->task.worker->loop,
+                       audit_read, audit_was_read);
 }
 
 void npm_audit(struct http_request *req, const struct repo *repo)
