@@ -13,6 +13,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/ids.h"
 #include "pantera/base/log.h"
+#include "pantera/base/memory.h"
 #include "pantera/base/text.h"
 
 enum {
@@ -20,6 +21,7 @@ enum {
     LOG_BYTES_IN_MEMORY = 8 << 20,
     CONGESTED_BYTES = 64 << 10, /* that wait for a connection */
     FEWEST_ENTRIES = 512,
+    FEWEST_LARGE_ENTRIES = 8,
     MOST_ENTRIES = 20000,
     LONGER_FOR_A_COPY = 16, /* times */
     RESTART_MS = 10000,     /* of a member, on its copy */
@@ -276,13 +278,28 @@ static bool member_copies(struct cluster *c, unsigned near)
     return any;
 }
 
+/* Returns `entries`, or fewer if so many would not fit into `bytes`. */
+static unsigned entries_within(const struct cluster *c, unsigned entries, size_t bytes)
+{
+    double fitting = (double)bytes / c->entry_bytes;
+
+    return fitting >= entries               ? entries
+           : fitting > FEWEST_LARGE_ENTRIES ? (unsigned)fitting
+                                            : FEWEST_LARGE_ENTRIES;
+}
+
+/* Raft keeps up to three times `bound` entries in memory. They get a sixteenth of the node's memory, and two
+ * more while a member copies the replica. */
 static void bound_log(struct cluster *c)
 {
     double entries = LOG_BYTES_IN_MEMORY / (c->entry_bytes > 64 ? c->entry_bytes : 64);
-    unsigned bound = entries < FEWEST_ENTRIES ? FEWEST_ENTRIES
+    unsigned usual = entries < FEWEST_ENTRIES ? FEWEST_ENTRIES
                      : entries > MOST_ENTRIES ? MOST_ENTRIES
                                               : (unsigned)entries;
-    raft_set_snapshot_threshold(&c->raft, member_copies(c, bound) ? bound * LONGER_FOR_A_COPY : bound);
+    unsigned bound = entries_within(c, usual, memory_part(1) / 3);
+    unsigned for_a_copy = entries_within(c, usual * LONGER_FOR_A_COPY, memory_part(2));
+
+    raft_set_snapshot_threshold(&c->raft, member_copies(c, bound) ? for_a_copy : bound);
     raft_set_snapshot_trailing(&c->raft, bound * 2);
 #ifdef RAFT_VERSION_MINOR /* With the default of 32 entries per round trip, a distant member falls behind. */
     raft_set_max_inflight_entries(&c->raft, TRAIL_ENTRIES);

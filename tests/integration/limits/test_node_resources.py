@@ -12,6 +12,7 @@ from large_indexes import helm_index
 from pantera import Client, figure_of, wait_until
 from paused_upload import PausedUpload
 from proxies import put_proxy
+from sboms import cyclonedx
 from upstream import Upstream
 
 MIB = 1 << 20
@@ -94,6 +95,28 @@ def test_large_indexes_take_turns_and_stall_nothing(make_node, upstream):
         finally:
             os.kill(starter, signal.SIGCONT)
         assert [a.result().body.count(b".tgz") for a in answers] == [4400] * 4
+
+
+def test_a_crowd_of_uploads_fills_no_node(make_node):
+    node = make_node({"memory": "128MiB"})
+    admin, data, uploads = node.admin(), os.urandom(2 * MIB), []
+    admin.put_repo("files")
+    with pytest.raises(AssertionError, match="503 Service Unavailable"):
+        while len(uploads) < 500:
+            uploads.append(PausedUpload(admin, f"/files/{len(uploads)}", data, MIB))
+    assert len(uploads) > 100 and node.memory("RssAnon") < 112 * MIB
+    assert admin.repo("GET", "/.ready").status == 200
+    assert {upload.finish() for upload in uploads} == {201}
+    assert admin.repo("GET", f"/files/{len(uploads) - 1}").body == data
+    wait_until("all memory is released", lambda: figure_of(admin, RESERVED) == 0)
+
+
+def test_large_writes_do_not_pile_up_in_the_raft_log(make_node):
+    admin = make_node({"memory": "128MiB"}).admin(timeout=120)
+    for report in range(40):
+        packages = (f"pkg:npm/{'long-' * 30}{report}-{n}@1.0.0" for n in range(5000))
+        admin.must("PUT", f"/scans/sha256:{report:064x}", cyclonedx(*packages))
+    assert admin.node.memory("RssAnon") < 48 * MIB
 
 
 @pytest.mark.long
