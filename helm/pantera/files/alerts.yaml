@@ -54,6 +54,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: sandboxed parsers for uploads or indexes keep failing: {{ $labels.reason }}"
+      - alert: PanteraShortOfMemory
+        expr: rate(pantera_memory_refusals_total[10m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps rejecting requests because it does not have enough free memory"
       - alert: PanteraReplicaDamaged
         expr: pantera_replica_damaged == 1
         for: 10m
