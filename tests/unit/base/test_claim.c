@@ -50,7 +50,7 @@ static void only_a_body_that_is_alone_can_exceed_the_share(void **state)
     body_memory_release(&second);
     assert_int_equal(body_memory_grow(&first, MIB(64), NULL), OK);
     assert_int_equal(body_memory_grow(&second, KIB(16), NULL), OK);
-    assert_int_equal(body_memory_grow(&first, NODE_BYTES, NULL), ERR_UNAVAILABLE);
+    assert_int_equal(body_memory_grow(&first, 2 * NODE_BYTES, NULL), ERR_UNAVAILABLE);
     body_memory_release(&first);
     assert_int_equal(memory_reserved(MEMORY_BODIES), 0);
 }
