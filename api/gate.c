@@ -11,7 +11,6 @@
  * it is empty. An entry is in its request's memory and leaves the list when the request ends. */
 #include "api/internal.h"
 #include "pantera/base/memory.h"
-#include "pantera/base/resources.h"
 #include "pantera/http/record.h"
 #include "pantera/http/restart.h"
 #include "pantera/registry/download_recorder.h"
@@ -110,12 +109,12 @@ static void on_restart(struct http_request *req)
     wait_begin(req, 0);
 }
 
-/* The kernel spreads connections evenly over the workers, so they need no shared counter. */
-static size_t requests_guess(struct http_request *req)
+static enum err memory_check(struct http_request *req, struct why *why)
 {
-    int64_t workers = worker_of(req)->config->workers;
+    bool is_upload = req->content_length < 0 || req->content_length > (int64_t)KIB(64);
 
-    return http_server_requests(req->server) * (workers ? (size_t)workers : resources_get().cores);
+    return is_upload ? memory_admit_upload(&req->arena, why)
+                     : memory_admit_request(http_server_requests(req->server), why);
 }
 
 void gate_enter(struct http_request *req, bool needs_copies, void (*enter)(struct http_request *req))
@@ -124,8 +123,8 @@ void gate_enter(struct http_request *req, bool needs_copies, void (*enter)(struc
     uint64_t copies_us = needs_copies ? clock_mono_us() : 0;
     struct why why;
 
-    if (!memory_suffices_for(requests_guess(req))) {
-        reply_fail(req, memory_refuse(&why), &why);
+    if (memory_check(req, &why)) {
+        reply_fail(req, ERR_UNAVAILABLE, &why);
         return;
     }
     req->gate_pass = arena_alloc(&req->arena, sizeof *req->gate_pass);

@@ -10,7 +10,6 @@
 #include <time.h>
 
 #include "pantera/base/clock.h"
-#include "pantera/base/limits.h"
 
 #define CLAIM_LEAST MIB(8) /* enough for a parser with a small input */
 #define LARGE_MOST MIB(768)
@@ -47,14 +46,25 @@ size_t claim_large_most(void)
     return smaller(memory_part(8), LARGE_MOST);
 }
 
-size_t claim_estimate(size_t text_bytes)
+/* About what the large lane leaves free. */
+static size_t small_most(void)
+{
+    return memory_part(2);
+}
+
+size_t claim_for_text(size_t text_bytes)
 {
     return smaller(CLAIM_LEAST + text_bytes * BYTES_PER_TEXT_BYTE, claim_large_most());
 }
 
+size_t claim_estimate(size_t text_bytes)
+{
+    return smaller(claim_for_text(text_bytes), text_bytes < LARGE_INPUT_FROM ? small_most() : SIZE_MAX);
+}
+
 enum claim_lane claim_lane_for(size_t estimate)
 {
-    return estimate > CLAIM_LEAST + memory_part(1) / 2 ? LANE_LARGE : LANE_SMALL;
+    return estimate > small_most() ? LANE_LARGE : LANE_SMALL;
 }
 
 size_t claim_size(void)
@@ -127,7 +137,7 @@ static void lane_enter(enum claim_lane which, size_t size, size_t in_server)
 
     while (lane->turn != ticket || (!fits(lane->ceiling, size, in_server) && lane->running))
         change_await();
-    if (which == LANE_LARGE) /* It may have to start with less. */
+    if (which != LANE_PASSWORDS) /* A parser can start with less, because it asks before it grows. */
         size = smaller(size, size_possible(lane->ceiling, in_server));
     size_raise(size > CLAIM_LEAST ? size : CLAIM_LEAST);
     if (own.lane)
@@ -231,30 +241,48 @@ void claim_end(void)
 
 /* --- loads --- */
 
-bool claim_try_load(size_t bytes)
+/* A second buffer exists while a document's tail is merged, and when the caller copies the text. */
+static size_t load_bytes(size_t file_bytes)
 {
-    size_t loading = memory_reserved(MEMORY_LOADS) + bytes;
+    return 2 * file_bytes;
+}
 
-    if (memory_is_short(loading) || !memory_has_room(loading))
-        return false;
+static void load_begin(size_t bytes)
+{
     memory_charge(MEMORY_LOADS, bytes);
+    memory_promise(bytes);
+}
+
+bool claim_try_load(size_t file_bytes)
+{
+    size_t bytes = load_bytes(file_bytes);
+
+    if (memory_is_short(memory_reserved(MEMORY_LOADS) + bytes) || !memory_has_room(bytes))
+        return false;
+    load_begin(bytes);
     return true;
 }
 
-enum err claim_await_load(size_t bytes, struct why *why)
+enum err claim_await_load(size_t file_bytes, struct why *why)
 {
     const uint64_t until_ms = clock_mono_ms() + PATIENCE_MS;
 
-    if (claim_try_load(bytes))
+    if (claim_try_load(file_bytes))
         return OK;
     pthread_mutex_lock(&lock);
     while (memory_reserved(MEMORY_LOADS) && clock_mono_ms() < until_ms)
         change_await();
     lane_enter(LANE_LARGE, claim_large_most(), 0);
-    bool has_room = grow_patiently(bytes, 0);
+    bool has_room = grow_patiently(load_bytes(file_bytes), 0);
     pthread_mutex_unlock(&lock);
     if (has_room)
-        memory_charge(MEMORY_LOADS, bytes);
+        load_begin(load_bytes(file_bytes));
     claim_end();
     return has_room ? OK : memory_refuse(why);
+}
+
+void claim_end_load(size_t file_bytes)
+{
+    memory_withdraw(load_bytes(file_bytes));
+    memory_release(MEMORY_LOADS, load_bytes(file_bytes));
 }

@@ -14,7 +14,8 @@
 
 /* Smaller data belongs to no share. Like the buffer of its connection, it is only part of the total. */
 #define KEPT_FREE KIB(64)
-#define REQUEST_BYTES KIB(256) /* the buffers of an upload or a download without a share */
+#define SENDER_BYTES KIB(256)
+enum { FEW_REQUESTS = 64 };
 
 static const struct {
     const char *name;
@@ -26,6 +27,7 @@ static const struct {
     [MEMORY_PARTS_SENDING] = { "parts_sending", 1 },
     [MEMORY_UPLOADS] = { "uploads", 1 },
     [MEMORY_AUDITS] = { "audits", 1 },
+    [MEMORY_SENDERS] = { "senders", 1 },
     [MEMORY_LOADS] = { "loads", 1 },
 };
 
@@ -77,15 +79,6 @@ bool memory_is_short(size_t more)
     return memory_resident() + more > memory_part(MEMORY_CEILING - 8);
 }
 
-/* A request fills its buffers only after it was admitted, so they count in advance. Many have done so already
- * and count twice, which is why they may pass the ceiling. */
-bool memory_suffices_for(size_t requests)
-{
-    size_t bytes = requests * REQUEST_BYTES;
-
-    return bytes <= memory_part(1) || memory_total() + bytes <= memory_part(MEMORY_CEILING + 2);
-}
-
 void memory_promise(size_t bytes)
 {
     promised += bytes;
@@ -121,7 +114,9 @@ static bool share_add(enum memory_share share, size_t own, size_t bytes)
 
 bool memory_reserve(enum memory_share share, size_t bytes)
 {
-    return (!reserved[share] || memory_has_room(bytes)) && share_add(share, 0, bytes);
+    bool is_last_resort = share == MEMORY_PARTS_SENDING && !reserved[share];
+
+    return (is_last_resort || memory_has_room(bytes)) && share_add(share, 0, bytes);
 }
 
 void memory_release(enum memory_share share, size_t bytes)
@@ -162,6 +157,26 @@ void memory_keep(enum memory_share share, struct arena *a, size_t bytes)
 bool memory_share_is_full(enum memory_share share)
 {
     return reserved[share] > memory_part(shares[share].sixteenths) || (reserved[share] && memory_is_short(0));
+}
+
+/* --- requests; they may pass the ceiling, so that jobs are the first to wait --- */
+
+/* Senders that have filled their buffers count twice, which leaves room for other requests. */
+enum err memory_admit_upload(struct arena *a, struct why *why)
+{
+    uint64_t senders = reserved[MEMORY_SENDERS];
+
+    if (senders > memory_part(shares[MEMORY_SENDERS].sixteenths) &&
+        memory_total() + senders > memory_part(MEMORY_CEILING + 1))
+        return memory_refuse(why);
+    memory_keep(MEMORY_SENDERS, a, SENDER_BYTES);
+    return OK;
+}
+
+enum err memory_admit_request(unsigned unfinished, struct why *why)
+{
+    return unfinished > FEW_REQUESTS && memory_total() > memory_part(MEMORY_CEILING + 1) ? memory_refuse(why)
+                                                                                         : OK;
 }
 
 /* --- bodies --- */

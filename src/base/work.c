@@ -16,7 +16,6 @@
 #include "pantera/base/metrics.h"
 #include "pantera/base/resources.h"
 
-#define LARGE_FROM MIB(4)
 #define PASSWORD_BYTES MIB(19) /* of Argon2 */
 enum { IDLE_SECONDS = 20 };
 
@@ -276,8 +275,7 @@ void work_submit_parser(enum work_queue queue, struct work_input input, struct w
 {
     work_prepare(work, home, run, done);
     work->memory_bytes = claim_estimate(input.parsed);
-    bool is_large =
-        input.parsed + input.streamed >= LARGE_FROM || claim_lane_for(work->memory_bytes) == LANE_LARGE;
+    bool is_large = input.parsed + input.streamed >= LARGE_INPUT_FROM;
     work_place(is_large && rules[queue].large ? rules[queue].large : queue, work);
 }
 

@@ -91,6 +91,7 @@ struct helper {
     bool large; /* has more memory, and runs only one job */
     bool used;
     uint64_t idle_since_ms;
+    size_t idle_bytes; /* its part of the node's total */
     char *repo;
     struct parcel parcel;
 };

@@ -23,6 +23,7 @@
 #include "pantera/base/resources.h"
 #include "src/sandbox/internal.h"
 
+#define HELPER_BASE_BYTES KIB(512) /* page tables, and the starter's pages that it has changed */
 enum { IDLE_MS = 20000, STARTER_TIMEOUT_MS = 60000, NOTES_BYTES = 8192 };
 
 static pthread_mutex_t starter_lock = PTHREAD_MUTEX_INITIALIZER, idle_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -234,6 +235,7 @@ static struct helper *idle_remove(unsigned at)
 {
     struct helper *h = idle[at];
 
+    memory_withdraw(h->idle_bytes);
     for (idle_count--; at < idle_count; at++)
         idle[at] = idle[at + 1];
     return h;
@@ -280,6 +282,8 @@ void helper_return(struct helper *h)
 {
     h->used = true;
     h->idle_since_ms = clock_mono_ms();
+    h->idle_bytes = HELPER_BASE_BYTES + h->parcel.helper_bytes;
+    memory_promise(h->idle_bytes);
     pthread_mutex_lock(&idle_lock);
     struct helper *surplus = idle_count == HELPERS_IDLE_MAX ? idle_remove(0) : NULL;
     idle[idle_count++] = h;

@@ -110,7 +110,7 @@ static bool has_written(const struct parcel *p)
     return p->output_fd >= 0 && (fstat(p->output_fd, &file) || file.st_size > 0);
 }
 
-/* Idle helpers are no part of the node's total, so together they may keep only a sixteenth of its memory. */
+/* Together, idle helpers may keep a sixteenth of the node's memory. */
 static bool has_grown(const struct parcel *p)
 {
     return p->helper_bytes > memory_part(1) / HELPERS_IDLE_MAX;

@@ -10,9 +10,12 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "pantera/base/limits.h"
 #include "pantera/base/memory.h"
 
-/* Jobs of one lane get their memory in order. The only job of a lane always starts. */
+#define LARGE_INPUT_FROM MIB(4)
+
+/* Jobs of one lane get their memory in order. The only job of a lane always starts, with what is free. */
 enum claim_lane {
     LANE_NONE, /* the thread has no claim */
     LANE_SMALL,
@@ -22,7 +25,9 @@ enum claim_lane {
     LANES
 };
 
-/* What a job is expected to need if it parses so much text as a whole, and the lane for that. */
+/* What a job may need if it parses so much text as a whole. */
+size_t claim_for_text(size_t text_bytes);
+/* What such a job begins with. Most need far less, so a text that is not large begins in LANE_SMALL. */
 size_t claim_estimate(size_t text_bytes);
 enum claim_lane claim_lane_for(size_t estimate);
 size_t claim_large_most(void); /* the most that one input may need */
@@ -40,9 +45,10 @@ size_t claim_size(void);
 bool claim_cover(size_t needed, size_t in_server);
 
 /* A file that is read into memory usually waits there for a job. So unless memory is plentiful, files take
- * turns with the large jobs, instead of filling the memory that those need. Both functions add the file to
- * MEMORY_LOADS if they succeed. The first never blocks; call the second in WORK_LOADS. */
-MUST_USE bool claim_try_load(size_t bytes);
-MUST_USE enum err claim_await_load(size_t bytes, struct why *why);
+ * turns with the large jobs, instead of filling the memory that those need. The first function never blocks; call the second
+ * in WORK_LOADS. After either has succeeded, the memory is promised until claim_end_load, on any thread. */
+MUST_USE bool claim_try_load(size_t file_bytes);
+MUST_USE enum err claim_await_load(size_t file_bytes, struct why *why);
+void claim_end_load(size_t file_bytes);
 
 #endif

@@ -33,8 +33,6 @@ bool memory_has_room(size_t bytes); /* below the ceiling */
 bool memory_is_short(size_t more);
 void memory_promise(size_t bytes);
 void memory_withdraw(size_t bytes);
-/* False: so many unfinished requests could fill the node with their buffers alone. */
-bool memory_suffices_for(size_t requests);
 /* Counts a request that fails for lack of memory, and returns UNAVAILABLE. */
 enum err memory_refuse(struct why *why);
 
@@ -46,10 +44,12 @@ enum memory_share {
     MEMORY_PARTS_SENDING,
     MEMORY_UPLOADS, /* what was read from uploads and is not stored yet */
     MEMORY_AUDITS,  /* parsed audit requests that wait for upstreams */
+    MEMORY_SENDERS, /* the small buffers of uploads, which count before they are filled */
     MEMORY_LOADS,   /* files that are being read from the storage */
     MEMORY_SHARES
 };
-/* False: the share or the node has no room. An unused share grants any size, so that everyone gets a turn. */
+/* False: the share or the node has no room. An unused share grants more than its limit, so that everyone gets
+ * a turn. One part can always be sent, because it has no way to do with less. */
 MUST_USE bool memory_reserve(enum memory_share share, size_t bytes);
 void memory_release(enum memory_share share, size_t bytes);
 uint64_t memory_reserved(enum memory_share share);
@@ -59,6 +59,11 @@ void memory_charge(enum memory_share share, size_t bytes);
 void memory_keep(enum memory_share share, struct arena *a, size_t bytes);
 /* True: the share is at its limit, or it is in use while the node is short of memory. */
 bool memory_share_is_full(enum memory_share share);
+
+/* Admit a request, unless the buffers of the unfinished ones could fill the node. An upload counts in
+ * MEMORY_SENDERS until the arena is released. `unfinished` is the number of requests of one worker. */
+MUST_USE enum err memory_admit_upload(struct arena *a, struct why *why);
+MUST_USE enum err memory_admit_request(unsigned unfinished, struct why *why);
 
 /* The part of a request's body that is kept in memory. It begins zeroed. */
 struct body_memory {

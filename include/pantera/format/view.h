@@ -28,8 +28,8 @@ void format_whole_of(struct http_request *req, const struct repo *repo, const ch
 bool format_has_images(const char *format);
 /* Describes the stored images with the name `name`, newest first, as the schema Image in
  * api/schemas/packages.json says. With a `reference`, which is a tag or a digest, it describes only that
- * image, with its layers. `done` borrows the array. It runs once, but not if the request ends first. For a
- * format without images it runs inside the call and gets NULL. */
+ * image, with its layers. `done` borrows the array. It runs once, but not if the request ends first, or has
+ * failed for lack of memory. For a format without images it runs inside the call and gets NULL. */
 typedef void format_images_cb(struct http_request *req, json_t *images, void *arg);
 void format_images(struct http_request *req, const struct repo *repo, const char *name, const char *reference,
                    format_images_cb *done, void *arg);

@@ -173,7 +173,7 @@ static void turn_take(struct work *work)
 {
     struct reading_turn *t = container_of(work, struct reading_turn, work);
 
-    t->promised = claim_cover(claim_estimate(t->composed->size), 0) ? claim_pass_on() : 0;
+    t->promised = claim_cover(claim_for_text(t->composed->size), 0) ? claim_pass_on() : 0;
 }
 
 static void on_turn(struct work *work)

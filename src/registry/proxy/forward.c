@@ -14,6 +14,7 @@
 #include "pantera/registry/denied.h"
 #include "pantera/registry/findings.h"
 #include "pantera/registry/reach.h"
+#include "pantera/reply.h"
 #include "src/registry/members.h"
 #include "src/registry/proxy/flight.h"
 #include "src/registry/proxy/remote_health.h"
@@ -38,7 +39,7 @@ struct forward {
     char piece[PIECE];
     size_t piece_size, piece_at;
     int64_t received;
-    bool asking, begun, writing, paused, over, broken;
+    bool asking, begun, writing, paused, over, broken, lacks_memory;
 };
 
 struct forward_link { /* the request's memory */
@@ -103,7 +104,9 @@ static bool on_data(struct upstream_request *r, const void *data, size_t size)
 {
     struct forward *w = r->arg;
 
-    if (w->read && (!memory_has_room(size) || buf_add(&w->collected, data, size) != OK))
+    w->lacks_memory =
+        w->lacks_memory || (w->read && w->collected.length + size > PIECE && !memory_has_room(size));
+    if (w->read && (w->lacks_memory || buf_add(&w->collected, data, size) != OK))
         upstream_cancel(r);
     if (!w->req || !w->begun)
         return true;
@@ -155,6 +158,11 @@ static void on_done(struct upstream_request *r)
     w->over = true;
     if (!w->req) {
         forward_free(w);
+        return;
+    }
+    if (w->lacks_memory) { /* The reader would take it for an outage, and answer without the upstream. */
+        if (!http_reply_started(w->req))
+            reply_fail(w->req, memory_refuse(&r->why), &r->why);
         return;
     }
     if (w->read && r->status == 200 && r->outcome == UPSTREAM_OK) {

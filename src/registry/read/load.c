@@ -10,7 +10,6 @@
 
 #include "pantera/base/claim.h"
 #include "pantera/base/limits.h"
-#include "pantera/base/memory.h"
 #include "pantera/base/work.h"
 #include "pantera/meta/artifacts/document_tail.h"
 #include "pantera/registry/mend.h"
@@ -58,7 +57,7 @@ struct load {
     struct digest_values digests;
     int64_t size;
     struct buf data;
-    size_t reserved; /* in MEMORY_LOADS */
+    bool has_claim;  /* for `data` */
     struct buf tail; /* of a document; with it: */
     char type[32];
     unsigned char revision[32];
@@ -105,7 +104,8 @@ static void load_end(struct load *l, enum err e, const struct why *why)
         load_give(l, e, &text);
     buf_free(&l->data);
     buf_free(&l->tail);
-    memory_release(MEMORY_LOADS, l->reserved);
+    if (l->has_claim)
+        claim_end_load((size_t)l->size);
     free(l->path);
     free(l);
 }
@@ -323,7 +323,7 @@ static void on_memory(struct work *work)
         load_end(l, l->err, &l->why);
         return;
     }
-    l->reserved = (size_t)l->size;
+    l->has_claim = true;
     load_start(l);
 }
 
@@ -332,7 +332,7 @@ static void load_admit(struct load *l)
     if (l->want_fd || l->size < (int64_t)LARGE_FROM) {
         load_start(l);
     } else if (claim_try_load((size_t)l->size)) {
-        l->reserved = (size_t)l->size;
+        l->has_claim = true;
         load_start(l);
     } else {
         work_submit_to(WORK_LOADS, &l->work, &l->worker->loop, memory_await, on_memory);

@@ -27,7 +27,7 @@ from upstream import Upstream
 JSON = {"Content-Type": "application/json"}
 AUDIT = "-/npm/v1/security/advisories/bulk"
 DEPENDENCIES, VERSIONS = 10000, 8  # of a hosted package
-CLIENTS, ATTEMPTS = 64, 120
+CLIENTS, ATTEMPTS = 64, 900
 DENSE_IN_CI = ("helm", "npm", "pub")  # each takes half of the node for a second
 
 

@@ -105,7 +105,7 @@ def test_a_crowd_of_uploads_fills_no_node(make_node):
         while len(uploads) < 500:
             uploads.append(PausedUpload(admin, f"/files/{len(uploads)}", data, MIB))
     assert len(uploads) > 100 and node.memory("RssAnon") < 112 * MIB
-    assert admin.repo("GET", "/.ready").status == 200
+    assert admin.repo("GET", "/files/absent").status == 404  # Other requests need no such buffers.
     assert {upload.finish() for upload in uploads} == {201}
     assert admin.repo("GET", f"/files/{len(uploads) - 1}").body == data
     wait_until("all memory is released", lambda: figure_of(admin, RESERVED) == 0)

@@ -95,6 +95,28 @@ static void jobs_take_turns_and_all_get_their_memory(void **state)
     assert_int_equal(memory_total(), 0);
 }
 
+static void *page_read(void *ret_size)
+{
+    size_t estimate = claim_estimate(MIB(3));
+
+    claim_begin(claim_lane_for(estimate), estimate);
+    *(size_t *)ret_size = claim_size();
+    claim_end();
+    return NULL;
+}
+
+static void a_page_of_usual_size_does_not_wait_for_a_large_job(void **state)
+{
+    pthread_t thread;
+    size_t size = 0;
+
+    claim_begin(LANE_LARGE, claim_large_most());
+    assert_int_equal(pthread_create(&thread, NULL, page_read, &size), 0);
+    pthread_join(thread, NULL);
+    claim_end();
+    assert_int_equal(size, MIB(32));
+}
+
 /* About 20 MiB when it is parsed. */
 static json_t *dense_read(void)
 {
@@ -132,6 +154,7 @@ int main(void)
         cmocka_unit_test(only_an_unused_share_grants_more_than_it_has),
         cmocka_unit_test(only_a_body_that_is_alone_can_exceed_the_share),
         cmocka_unit_test(jobs_take_turns_and_all_get_their_memory),
+        cmocka_unit_test(a_page_of_usual_size_does_not_wait_for_a_large_job),
         cmocka_unit_test(a_full_node_rejects_a_body_but_reads_what_it_has_stored),
     };
 

@@ -13,6 +13,7 @@
 #include "pantera/base/work.h"
 #include "pantera/registry/stage.h"
 #include "pantera/registry/task.h"
+#include "pantera/reply.h"
 #include "src/formats/docker/image/image.h"
 
 enum { LISTED_MAX = 1000, OPENED_MAX = 200, LOADS_MAX = 2000, LOADS_AT_ONCE = 8 };
@@ -26,6 +27,8 @@ struct loading {
     void *next;              /* iterator of f.files */
     unsigned running, loads; /* under way, and begun in total */
     size_t loaded_bytes;
+    bool is_unavailable; /* now, so a page without some images would mislead */
+    struct why why;
     format_images_cb *done;
     void *arg;
 };
@@ -135,7 +138,9 @@ static void describe_run(struct work *work)
 
     budget_begin(l->loaded_bytes);
     l->images = images_describe(&l->f);
-    if (budget_end(OK, "the image", &(struct why){ "" })) {
+    enum err e = budget_end(OK, "the image", &l->why);
+    l->is_unavailable = l->is_unavailable || e == ERR_UNAVAILABLE;
+    if (e) {
         json_decref(l->images);
         l->images = json_array(); /* the page still shows the tags as versions */
     }
@@ -147,12 +152,14 @@ static void on_described(struct work *work)
 {
     struct loading *l = container_of(work, struct loading, work);
 
-    if (l->task.req && !l->images) {
+    if (l->task.req && !l->images && !l->is_unavailable) {
         l->next = json_object_iter(l->f.files);
         loads_start(l);
         return;
     }
-    if (l->task.req)
+    if (l->task.req && l->is_unavailable)
+        reply_fail(l->task.req, ERR_UNAVAILABLE, &l->why);
+    else if (l->task.req)
         l->done(l->task.req, l->images, l->arg);
     json_decref(l->images);
     arena_release(&l->f.arena);
@@ -168,6 +175,9 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
     if (!e) {
         l->loaded_bytes += size;
         json_object_set_new(l->f.files, load->path, json_stringn_nocheck(data, size));
+    } else if (e == ERR_UNAVAILABLE) {
+        l->is_unavailable = true;
+        l->why = *why;
     }
     l->running--;
     loads_start(l);
