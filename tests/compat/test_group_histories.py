@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The same seeded history of a group with three proxies runs on the previous release and on today's
-program. Upstreams gain and lose versions, and fail. A version never changes its bytes, whatever the release
-served with those bytes is still served, and upstreams get no more requests.
-A failed test prints its history."""
+program. Upstreams gain and lose versions and fail, caches are cleared, and members get a cooldown or change
+places. Both programs must give the same responses and send the same requests to each upstream, and a version
+never changes its bytes. A failed test prints its history."""
 import contextlib
 import random
 
@@ -20,6 +20,11 @@ KINDS = [kind for kind in FORMATS if kind.is_released and kind.merges_members an
 IN_CI = ("maven", "pypi", "npm", "go", "docker")
 
 
+def requests_of(relay):
+    """The signatures of download links differ each time."""
+    return sorted((method, path.partition("?pantera-signature=")[0]) for method, path, _ in relay.log)
+
+
 class Side:
     """One program's group. Its relays count the requests to the shared upstreams."""
 
@@ -33,16 +38,16 @@ class Side:
             self.proxies.append(place.proxy_of(kind, [relay.remote(kind, upstream)]))
         self.group = place.repository(kind, "-group", members=self.proxies)
 
-    def download(self, version):
-        """Returns the response, and the number of upstream requests."""
+    def download(self, version, repo):
+        """Returns the response, and the requests that each upstream got."""
         package = self.kind.packages[0]
         for relay in self.relays:
             relay.log.clear()
         if self.kind.has_index:
-            self.kind.index(self.admin, self.group, package)
-        got = self.kind.download(self.admin, self.group, package, version)
+            self.kind.index(self.admin, repo, package)
+        got = self.kind.download(self.admin, repo, package, version)
         self.admin.must("GET", f"/repositories/{self.proxies[0]}/tree")  # waits until the file is stored
-        return got, sum(len(relay.log) for relay in self.relays)
+        return got, [requests_of(relay) for relay in self.relays]
 
 
 class History:
@@ -51,7 +56,7 @@ class History:
         self.admin, self.kind, self.random = origin.admin, kind, random.Random(f"{kind} {seed}")
         self.upstreams = [origin.repository(kind, write_policy="allow") for _ in range(3)]
         self.old, self.new = self.sides = [Side(p, origin, kind, self.upstreams, cleanup) for p in compared]
-        self.published, self.served, self.saved_requests = set(), {}, 0
+        self.published, self.served = set(), {}
 
     def gain(self, member, version):
         """The second upstream mirrors the third. The first has its own builds, except of one version."""
@@ -81,15 +86,37 @@ class History:
         self.lose(member, version)
         self.clear_cache(member, version)
 
+    def configure(self, repo_of, **keys):
+        for side in self.sides:
+            side.admin.must("PATCH", f"/repositories/{repo_of(side)}", {"repo": keys})
+
+    def hold_back(self, member, version):
+        self.configure(lambda side: side.proxies[member], cooldown={"duration": "7d"})
+        self.compare(version)
+        self.configure(lambda side: side.proxies[member], cooldown=None)
+
+    def move_to_front(self, member, _version):
+        for side in self.sides:
+            members = [side.proxies[member], *(p for p in side.proxies if p != side.proxies[member])]
+            side.admin.must("PATCH", f"/repositories/{side.group}", {"repo": {"members": members}})
+
+    def fetch_directly(self, member, version):
+        """The member may then have a copy of a build that the group has never served."""
+        self.same_download(version, lambda side: side.proxies[member])
+
+    def same_download(self, version, repo_of):
+        old, old_requests = self.old.download(version, repo_of(self.old))
+        new, new_requests = self.new.download(version, repo_of(self.new))
+        print("  download", version, old.status, new.status, "requests:", new_requests)
+        assert new.status == old.status, (old, new)
+        assert new.status != 200 or new.body == old.body
+        assert new_requests == old_requests
+        return new
+
     def compare(self, version):
-        (old, old_requests), (new, new_requests) = self.old.download(version), self.new.download(version)
-        print("  download", version, old.status, new.status, "requests:", old_requests, new_requests)
-        if old.status == new.status == 200 and old.body == new.body:
-            self.saved_requests += old_requests - new_requests
-        if new.status == 200:
-            assert new.body == self.served.setdefault(version, new.body), "the bytes have changed"
-        elif old.status == 200:
-            assert old.body != self.served.get(version, old.body), f"the release served this: {new}"
+        got = self.same_download(version, lambda side: side.group)
+        if got.status == 200:
+            assert got.body == self.served.setdefault(version, got.body), "the bytes have changed"
 
     def steps_run(self, deck):
         for step, member, version in self.random.sample(deck, len(deck)):
@@ -108,10 +135,9 @@ class History:
         self.compare(VERSIONS[0])
         gains = [(self.gain, member, version) for member in (0, 1) for version in VERSIONS]
         self.random.shuffle(gains)
-        self.steps_run(gains[:4] + self.for_each_member(self.lose, self.fail))
-        assert self.saved_requests >= 0
-        # The programs keep their copies in different members, so a cleared cache can cost either one more.
-        self.steps_run(gains[4:] + self.for_each_member(self.clear_cache, self.fail_cold, self.lose_cold))
+        self.steps_run(gains[:4] + self.for_each_member(self.lose, self.fail, self.fetch_directly))
+        self.steps_run(gains[4:] + self.for_each_member(self.clear_cache, self.fail_cold, self.lose_cold,
+                                                        self.hold_back, self.move_to_front))
 
 
 @pytest.fixture(name="places", scope="module")
@@ -132,6 +158,6 @@ def places_fixture(tmp_path_factory):
 @pytest.mark.parametrize("kind", [pytest.param(k, marks=() if k.name in IN_CI else pytest.mark.long)
                                   for k in KINDS], ids=str)
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in (1, 2))])
-def test_a_group_keeps_serving_the_same_bytes(places, kind, seed):
+def test_a_group_answers_as_the_release_does(places, kind, seed):
     with contextlib.ExitStack() as cleanup:
         History(places, kind, seed, cleanup).play()

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The same history of a multi-platform tag runs on the previous release and on today's program. The tag
 moves, images leave the cooldown or are deleted, unblocked or blocked, new platforms appear, and the upstream
-fails. A failed test prints its history."""
+fails. Both programs must serve the same images, with the same number of upstream requests.
+A failed test prints its history."""
 import contextlib
 import random
 
@@ -51,13 +52,11 @@ class History:
         for machine in machines:
             old, new = self.old.pull(machine), self.new.pull(machine)
             print("  pull", machine, old, new, "requests:", self.old.up.count(), self.new.up.count())
+            assert new == old
             if new is None:
                 assert self.is_down and not any(map(self.suits_all_platforms, self.served))
-                assert old is None or not self.is_right(old), "the release still serves this platform"
                 continue
             assert self.is_right(new)
-            if old is not None and not self.is_down and old not in self.withdrawn:
-                assert new >= old
             self.pulled.add((new, machine))
 
     def push(self, layers):
@@ -149,7 +148,7 @@ def test_a_tag_keeps_working_for_its_platforms(history, seed):
     for step in dice.sample(deck, len(deck)):
         step()
         h.pull(*dice.sample(USED, dice.choice((1, 1, 2))))
-    assert h.new.up.count() <= h.old.up.count()
+    assert h.new.up.count() == h.old.up.count()
 
 
 def test_an_outage_after_only_one_platform_has_advanced(history):
