@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One download through registry_file. serve.c chooses the member, serve_stored.c answers with a file that the
- * member has stored, and serve_flight.c with one that it fetches. */
+/* One download through registry_file. planner.c decides each step, and serve.c is the driver that performs
+ * it, with the help of the other serve_*.c files. */
 #ifndef REGISTRY_SERVE_H
 #define REGISTRY_SERVE_H
 
 #include "src/registry/policy/identity.h"
 #include "src/registry/proxy/flight.h"
+#include "src/registry/proxy/planner.h"
 #include "src/registry/proxy/unverified.h"
 #include "src/registry/recorded_owner.h"
 
@@ -14,37 +15,35 @@ struct serve;
 
 struct question {        /* to the index or the store of the current member */
     struct serve *serve; /* NULL: the request no longer waits */
-    void (*resume)(struct serve *s);
 };
 
-enum turn {
-    TURN_OPEN,
-    TURN_OVER,
-    TURN_IF_UNOWNED,   /* Its index lacks the file. It gets the last pass, unless the file has an owner. */
-    TURN_AFTER_OTHERS, /* Its upstream is silent, or the version's owner goes first. It gets the last pass. */
+/* How a step has ended. Unless it is PROGRESS_NOTED, the request may be gone. */
+enum progress {
+    PROGRESS_NOTED, /* The facts have its result, so the planner can be asked again. */
+    PROGRESS_WAITS, /* A callback notes the result and calls serve_resume, maybe before the step returns. */
+    PROGRESS_ANSWERED, /* The reply has begun. If the store then fails, serve_resume is called. */
 };
 
-struct candidate { /* what the download has learned about one member */
-    enum turn turn;
-    bool looked;      /* its stored file was looked for */
-    bool compared;    /* its copy was looked up in the stored index */
-    bool refreshed;   /* upstream was asked whether its copy has changed */
-    bool twin_sought; /* its other versions were searched for the same bytes */
-    bool sized;       /* Upstream was asked for the length, and that did not answer the HEAD. */
-    bool is_absent;   /* Its answer to this request was "not there". */
-    bool has_package; /* by file_facts.presence */
-    bool has_version; /* It owns the accompanied file, or has had the version in cooldown. */
-    bool is_unproven; /* Its file must be compared with the owner's digests before the first byte is sent. */
-    bool asked;       /* its index has given the rest */
-    enum err err;     /* NOT_FOUND: no index names the file */
-    const char *why;
-    const struct file_facts *facts; /* NULL after an error */
+/* A member and its stored file, as of now. It lives on the driver's stack, so no wait can outlast it. */
+struct look {
+    unsigned position;
+    const struct repo *member;
+    struct warm_entry *entry; /* NULL: it has none */
 };
 
-enum serve_pass {
-    PASS_STORED,   /* Only if the path names the bytes: any stored file saves a fetch. */
-    PASS_IN_ORDER, /* each member in turn, with its upstream */
-    PASS_LAST,     /* the members that have let the others go first */
+struct member_notes {   /* what the steps need to know about a member, beyond the planner's facts */
+    enum err index_err; /* NOT_FOUND: no index names the file */
+    const char *index_why;
+    const struct file_facts *listed; /* what its index says; NULL after an error */
+    const char *package, *version;   /* with named_by_index: the file's identity in this member */
+    bool has_package;                /* by file_facts.presence */
+    bool had_version;                /* It owns the accompanied file, or has had the version in cooldown. */
+    bool is_absent;                  /* Its answer to this request was "not there". */
+    bool copy_is_compared;           /* with the stored index, even if that could not be read */
+    bool copy_is_revalidated;        /* Upstream was asked whether the copy has changed. */
+    bool copy_is_just_fetched;
+    bool size_is_not_enough; /* Upstream was asked for the length, and that did not answer the HEAD. */
+    bool miss_is_explained;
 };
 
 enum flight_purpose {
@@ -66,22 +65,20 @@ struct resume_check {            /* the state of serve_resume.c */
     unsigned member;             /* that has this note */
     unsigned cleared_member;     /* All notes up to this member and key fit the file. */
     const char *cleared_key;
-    bool compares, begins_again;
+    bool begins_again;
 };
 
 struct serve { /* the request's memory */
     struct http_request *req;
     struct worker *worker;
     struct repo_ref repo;
-    struct file_want want; /* with named_by_index, serve_identify sets its identity for each member */
+    struct file_want want; /* with named_by_index, serve_as sets its identity for each member */
     const char *guessed_package, *guessed_version;
     registry_fail_cb *failed;
     struct members members;
-    struct candidate *candidates; /* one for each member */
-    enum serve_pass pass;
-    unsigned at;
-    struct version_owner owner; /* among the members so far */
-    bool has_record; /* The group has served the file before, so `owner` was known from the start. */
+    struct download_facts facts;
+    struct member_notes *notes; /* one for each member */
+    struct step step;           /* the one that is being performed; its member is the *current* one */
     bool records_owner;
     struct chase *chase;
     struct question *question;
@@ -92,13 +89,9 @@ struct serve { /* the request's memory */
     /* The former want.path, if that now names the copy for the client's Accept (serve_site.c). Or NULL. */
     const char *plain_path;
     bool has_site_headers;
-    bool has_rechecked;   /* the indexes, before a 404 */
-    bool lost_once;       /* a copy without object is fetched again only once */
-    bool tried_copy;      /* try_copy has run */
-    bool unreachable;     /* the current member has the file, but its store fails */
-    bool refreshing;      /* the flight asks whether the current member's copy has changed */
-    unsigned fetches;     /* flights that have stored the file for this request */
-    struct outcome worst; /* of the members so far; the reply if none has the file */
+    bool lost_once;   /* a copy without object is fetched again only once */
+    bool tried_copy;  /* The copy has been read into the cache, for want.here. */
+    unsigned fetches; /* flights that have stored the file for this request */
     /* what was sent */
     bool is_answered; /* by the current member */
     enum reply_state reply;
@@ -114,7 +107,27 @@ struct serve { /* the request's memory */
 /* The current member. NULL: it was deleted. */
 static inline const struct repo *serve_member(const struct serve *s)
 {
-    return member_repo(s->worker->registry, &s->members.list[s->at]);
+    return member_repo(s->worker->registry, &s->members.list[s->step.member]);
+}
+
+static inline const char *serve_member_name(const struct serve *s)
+{
+    return s->members.list[s->step.member].name;
+}
+
+static inline struct member_facts *serve_facts(const struct serve *s)
+{
+    return &s->facts.members[s->step.member];
+}
+
+static inline struct member_notes *serve_notes(const struct serve *s)
+{
+    return &s->notes[s->step.member];
+}
+
+static inline bool serve_is_revalidating(const struct serve *s)
+{
+    return s->step.action == STEP_REVALIDATE;
 }
 
 static inline struct served_file serve_file(const struct serve *s)
@@ -131,40 +144,42 @@ static inline bool wants_here(const struct file_want *want, int64_t size)
 /* --- serve_resume.c --- */
 bool resume_is_in_doubt(struct serve *s); /* The request may continue bytes that were never verified. */
 bool resume_begin_again(struct serve *s); /* Ignores the range. False: that is not safe with this client. */
-void resume_compare(struct serve *s, const struct repo *member); /* Then refuses, or calls serve_members. */
+void resume_compare(struct serve *s, const struct repo *member); /* Then refuses, or calls serve_resume. */
 
 /* --- serve.c --- */
-void serve_members(struct serve *s); /* goes on with the current member */
-/* The current member gave no file: goes on with the next one. */
-void serve_next(struct serve *s, struct outcome outcome);
-void serve_note_refusal(struct serve *s, const struct why *why, int64_t until_ms); /* by the policy */
-void serve_fail(struct serve *s);
-void serve_ask_index(struct serve *s, void (*resume)(struct serve *s));
-identity_cb serve_on_index_answer;                    /* notes the answer in the current member's candidate */
-void serve_waiting_end(struct serve *s);              /* leaves the flight or the question */
+void serve_resume(struct serve *s); /* A wait is over. The request may be gone afterwards. */
+struct question *serve_question_new(struct serve *s);
 struct serve *serve_question_end(struct question *q); /* NULL: the request no longer waits */
+/* These note something about the current member. */
+enum progress serve_rule_out(struct serve *s, enum obstacle obstacle);
+void serve_note_refusal(struct serve *s, const struct why *why, int64_t until_ms); /* by the policy */
+void serve_note_failure(struct serve *s, struct outcome outcome);                  /* of a fetch */
+void serve_forget_member(struct serve *s, unsigned position);
+
+/* --- serve_upstream.c --- */
 /* `done` gets the struct question, and ends it. */
-void serve_question_ask(struct serve *s, const struct repo *proxy, struct file_want *want, identity_cb *done,
-                        void (*resume)(struct serve *s));
+enum progress serve_question_ask(struct serve *s, const struct repo *proxy, struct file_want *want,
+                                 identity_cb *done);
+enum progress index_ask(struct serve *s, const struct repo *proxy);
+enum progress index_compare(struct serve *s, const struct repo *proxy);
+enum progress indexes_doubt(struct serve *s);
+void index_failure_note(struct serve *s);
+enum progress absence_check(struct serve *s, const struct repo *proxy);
+enum progress listed_name_check(struct serve *s);
+enum progress version_judge(struct serve *s, const struct repo *proxy);
 uint64_t serve_index_stamp(const struct serve *s); /* grows when the stored index changes */
 int64_t serve_reported_date(const struct serve *s);
 bool serve_as(struct serve *s, const char *package, const char *version);
 bool serve_identify(struct serve *s);
-bool serve_defer(struct serve *s);
-bool serve_has_rivals(const struct serve *s);
 bool serve_known_unlisted(const struct serve *s);
 void serve_note_unlisted(const struct serve *s);
 
 /* --- serve_owner.c --- */
-void serve_recall_owner(struct serve *s, const struct repo *repo); /* before the first member's turn */
+void serve_recall_owner(struct serve *s, const struct repo *repo); /* before the first step */
 void serve_record_owner(struct serve *s);                          /* when the request ends */
 /* Each build of a snapshot has its own owner, so what is known about its version does not count. */
 bool serve_wants_build(const struct serve *s, const struct repo *proxy);
-/* The current member has the file, with these digests (or NULL). Returns whether it may supply it. */
-bool serve_claim(struct serve *s, const struct digest_values *digests);
-/* The current member has given no file. Finds out whether it owns the version anyway, and then calls
- * serve_members. */
-void serve_pass_over(struct serve *s, enum turn turn);
+enum progress evidence_find(struct serve *s);
 
 /* --- serve_patience.c --- */
 void serve_patience_begin(struct serve *s, const struct repo *proxy); /* before its upstream is asked */
@@ -172,15 +187,18 @@ void serve_patience_stop(struct serve *s);
 void serve_patience_end(struct serve *s); /* with the request */
 
 /* --- serve_stored.c --- */
-bool serve_stored(struct serve *s, const struct repo *member); /* true: it answers, or goes on later */
-void serve_landed(struct serve *s);                            /* a flight has stored the file */
+enum progress stored_look(struct serve *s, struct look *look);
+enum progress stored_name_check(struct serve *s, const struct look *look);
+enum progress stored_freshness_check(struct serve *s, const struct look *look);
+enum progress stored_judge(struct serve *s, struct look *look); /* It may choose a former edition. */
+enum progress stored_send(struct serve *s, const struct look *look);
 
 /* --- serve_site.c --- */
 /* `accept`, as in upstream_row, shows that the response is for other clients. */
 bool site_is_for_others(const struct serve *s, const char *accept);
 bool site_has_variant(const struct serve *s, const struct repo *member);
-void site_variant_choose(struct serve *s); /* The current member's turn must then start over. */
-/* After a failure of upstream. True: the copy for another Accept will do, and the turn must start over. */
+void site_variant_choose(struct serve *s); /* It forgets what is known about the current member. */
+/* After a failure of upstream. True: the copy for another Accept will do, and is wanted from now on. */
 bool site_variant_give_up(struct serve *s, const struct repo *proxy);
 void site_absence_note(const struct serve *s, const struct repo *proxy); /* a 404 for this Accept alone */
 /* True: the reply is a redirect, because upstream's led to `final_url`, which is the path as a folder. */
@@ -196,10 +214,10 @@ bool edition_is_surely_allowed(const struct serve *s, const struct flight_view *
 bool edition_may_be_blocked(const struct serve *s); /* A block names one content of the path. */
 
 /* --- serve_twin.c --- */
-bool serve_twin(struct serve *s, const struct repo *proxy); /* true: the download goes on later */
+enum progress twin_link(struct serve *s, const struct repo *proxy);
 
 /* --- serve_flight.c --- */
-void serve_join(struct serve *s, const struct repo *proxy);
+enum progress serve_join(struct serve *s, const struct repo *proxy);
 bool serve_flight_is_answered(const struct serve *s);
 void chase_end(struct serve *s);
 

@@ -3,19 +3,18 @@
  *
  * A *flight* (flight.h) is the one fetch of a file. Every request for the file *follows* it, and reads its
  * progress from a *view*. Bytes are *visible* once they have arrived, and *good* when all have arrived and
- * are verified. The flight is *over* when it has succeeded or failed. A *turn* is the attempt to get the file
- * from one member. serve.h has the states of the reply, and what is known about each member.
+ * are verified. The flight is *over* when it has succeeded or failed. serve.h has the states of the reply.
  *
  * serve_join follows the flight. on_wake then runs whenever the flight has news, and takes the first step
  * that applies:
  *
  *   1. The reply has begun: serve_pump sends more, at the pace of the client.
- *   2. Upstream's response is for clients with another Accept: the turn starts over with our own variant.
+ *   2. Upstream's response is for clients with another Accept: we turn to our own variant.
  *   3. The policy rejects the file: arriving_reject.
  *   4. We only need the headers (enum flight_purpose): headers_await. But if the flight has failed only
- *      because of another caller's limit, bytes_await starts the turn over.
+ *      because of another caller's limit, bytes_await returns to the planner.
  *   5. bytes_await: begin the reply if enough bytes are here. Otherwise wait until the file is stored
- *      (serve_landed), or the flight fails (serve_failed).
+ *      or the flight fails (serve_failed), and return to the planner.
  *
  * The last byte of a reply is held back until the digests are verified, except for a range that no digest
  * could reject (`ends_unverified`). */
@@ -49,7 +48,6 @@ void chase_end(struct serve *s)
     struct chase *c = s->chase;
 
     s->chase = NULL;
-    s->refreshing = false;
     if (!c)
         return;
     record_wait(s->req, WAIT_NONE);
@@ -231,21 +229,20 @@ static void serve_begin(struct serve *s, const struct flight_view *v, const stru
         serve_pump(s, v);
 }
 
-/* Leaves the flight, and starts the member's turn over. */
-static void turn_repeat(struct serve *s)
+static void fetch_fail(struct serve *s, struct outcome outcome)
 {
-    chase_end(s);
-    serve_members(s);
+    serve_note_failure(s, outcome);
+    serve_resume(s);
 }
 
 static void variant_request(struct serve *s)
 {
     site_variant_choose(s);
-    turn_repeat(s);
+    serve_resume(s);
 }
 
 /* flight_settle says what answers instead of the failed fetch. If that is an earlier copy, current or stale,
- * the turn starts over and finds it. Otherwise the failure is noted, and the next member has its turn. */
+ * the next step finds it. Otherwise the failure is noted. */
 static void serve_failed(struct serve *s, struct flight_view *v)
 {
     const struct repo *proxy = serve_member(s), *asked = repo_ref_get(s->worker->registry, &s->repo);
@@ -253,24 +250,24 @@ static void serve_failed(struct serve *s, struct flight_view *v)
 
     if (proxy) {
         const struct path_rules rules = copy_rules(s->worker, &s->req->arena, proxy, &s->want);
-        answer = flight_settle(v, proxy, s->want.path, s->refreshing, &rules);
+        answer = flight_settle(v, proxy, s->want.path, serve_is_revalidating(s), &rules);
     }
     bool is_outage = proxy && outcome_kind(&v->outcome) == OUTCOME_FAILED;
     if (answer == ANSWER_COPY || answer == ANSWER_STALE_COPY ||
         (is_outage && site_variant_give_up(s, proxy))) {
-        turn_repeat(s);
+        serve_resume(s);
         return;
     }
-    if (proxy && v->accept && v->outcome.err == ERR_NOT_FOUND && !s->refreshing && !s->peeks)
+    if (proxy && v->accept && v->outcome.err == ERR_NOT_FOUND && !serve_is_revalidating(s) && !s->peeks)
         site_absence_note(s, proxy);
     if (answer == ANSWER_STALE_ABSENCE)
         stale_answer_mark(s->req, proxy);
     /* Some upstreams deny access to names that they do not have, which a group takes for "not found". */
     if (v->outcome.denied_with && asked && members_may_conceal(asked)) {
         serve_note_unlisted(s);
-        outcome_accept_denial(&v->outcome, s->want.path, s->members.list[s->at].name);
+        outcome_accept_denial(&v->outcome, s->want.path, serve_member_name(s));
     }
-    serve_next(s, v->outcome);
+    fetch_fail(s, v->outcome);
 }
 
 /* False: the file must be judged once it is stored. The policy has changed since the flight was judged, or
@@ -308,7 +305,7 @@ static bool awaits_row(const struct serve *s, const struct flight_view *v)
     if (!s->want.is_passed_on || !proxy || v->over || v->length >= LARGE_FILE_BYTES ||
         v->visible >= LARGE_FILE_BYTES || s->purpose == FLIGHT_FOR_SIZE)
         return false;
-    return s->refreshing || file_identify(&s->req->arena, proxy->type, s->want.path).belongs_to;
+    return serve_is_revalidating(s) || file_identify(&s->req->arena, proxy->type, s->want.path).belongs_to;
 }
 
 /* True if no byte may be sent before the whole file is stored, because only then can it be checked. A file
@@ -320,7 +317,7 @@ static bool must_be_stored_first(struct serve *s, const struct flight_view *v)
 
     /* get.c refuses the range of a damaged download when the file is stored. */
     return may_be_in_cooldown || resumes_unverified_bytes ||
-           damaged_download_is_resumed(s->req, s->members.list[s->at].id, s->want.path);
+           damaged_download_is_resumed(s->req, s->members.list[s->step.member].id, s->want.path);
 }
 
 static bool plan_is_ready(const struct serve *s, const struct flight_view *v, const struct reply_plan *plan)
@@ -354,10 +351,7 @@ static bool remote_pin(struct serve *s, struct flight_view *v, struct reply_plan
 /* NOLINTNEXTLINE(misc-no-recursion): it repeats once, without the request's range */
 static bool serve_try_begin(struct serve *s, struct flight_view *v)
 {
-    bool may_differ_from_owner =
-        s->candidates[s->at].is_unproven; /* in a group, until digests are compared */
-
-    if (may_differ_from_owner || awaits_row(s, v))
+    if (s->step.must_store_first || awaits_row(s, v))
         return false;
     if (site_folder_redirect(s, v->final_url))
         return true;
@@ -382,14 +376,14 @@ static void serve_sized(struct serve *s, struct flight_view *v)
 {
     if (serve_try_begin(s, v))
         return;
-    s->candidates[s->at].sized = true;
-    turn_repeat(s);
+    serve_notes(s)->size_is_not_enough = true;
+    serve_resume(s);
 }
 
 /* Upstream has the file, and the policy allows it: a real request would get it now. */
 static void serve_found(struct serve *s)
 {
-    explain(s->req, "upstream", s->members.list[s->at].name, EXPLAIN_PASSED,
+    explain(s->req, "upstream", serve_member_name(s), EXPLAIN_PASSED,
             "the upstream has the file, and the policy allows it");
     chase_end(s);
     http_reply(s->req, 200, NULL, "", 0);
@@ -419,10 +413,10 @@ static enum err arriving_evaluate(const struct serve *s, const struct flight_vie
 /* Under a cooldown, clients keep the content that came before a blocked one. The copy is judged again. */
 static void arriving_reject(struct serve *s, struct outcome refusal)
 {
-    if (s->refreshing && editions_may_wait(serve_member(s)))
-        turn_repeat(s);
+    if (serve_is_revalidating(s) && editions_may_wait(serve_member(s)))
+        serve_resume(s);
     else
-        serve_next(s, refusal);
+        fetch_fail(s, refusal);
 }
 
 /* For a flight that fetches only the headers. */
@@ -437,9 +431,15 @@ static void headers_await(struct serve *s, struct flight_view *v)
     else if (s->purpose == FLIGHT_FOR_SIZE)
         serve_sized(s, v);
     else if (!edition_is_surely_allowed(s, v))
-        serve_next(s, outcome_of(ERR_FORBIDDEN, &young));
+        fetch_fail(s, outcome_of(ERR_FORBIDDEN, &young));
     else
         serve_found(s);
+}
+
+static void serve_landed(struct serve *s)
+{
+    serve_notes(s)->copy_is_just_fetched = true;
+    serve_resume(s);
 }
 
 /* A follower is `late` if it has joined after the policy judged the digests. It needs the stored file, and
@@ -453,7 +453,7 @@ static void bytes_await(struct serve *s, const struct follower *f, struct flight
     if ((!v->over || has_unstored_bytes) && serve_try_begin(s, v))
         return;
     if (flight_failed_for_other(f, v) || (has_unstored_bytes && f->late))
-        turn_repeat(s);
+        serve_resume(s);
     else if (has_copy)
         serve_landed(s);
     else if (has_failed)
@@ -484,36 +484,44 @@ static enum flight_purpose purpose_choose(const struct serve *s, const struct re
 {
     if (s->peeks)
         return FLIGHT_FOR_EXPLANATION;
-    bool needs_only_size = s->req->method == HTTP_M_HEAD && !s->refreshing && !s->unreachable &&
-                           !s->candidates[s->at].sized && !wants_here(&s->want, INT64_MAX) &&
-                           !flight_is_running(repo->id, s->want.path);
+    bool needs_only_size = s->req->method == HTTP_M_HEAD && !serve_is_revalidating(s) &&
+                           !serve_facts(s)->store_is_down && !serve_notes(s)->size_is_not_enough &&
+                           !wants_here(&s->want, INT64_MAX) && !flight_is_running(repo->id, s->want.path);
     return needs_only_size ? FLIGHT_FOR_SIZE : FLIGHT_FOR_BYTES;
 }
 
-void serve_join(struct serve *s, const struct repo *repo)
+enum progress serve_join(struct serve *s, const struct repo *repo)
 {
     static const struct file_facts unknown;
-    const struct candidate *c = &s->candidates[s->at];
-    bool unnamed = s->want.named_by_index && c->err;
+    struct member_notes *notes = serve_notes(s);
+    bool unnamed = s->want.named_by_index && notes->index_err != OK;
+
+    if (serve_is_revalidating(s))
+        notes->copy_is_revalidated = true;
+    else
+        s->index_stamp = serve_index_stamp(s);
+    if (serve_facts(s)->store_is_down) /* Only the bytes of the copy will do. */
+        s->want.expected = serve_facts(s)->digests;
     s->purpose = purpose_choose(s, repo);
     struct flight_order o = { .file = s->want,
                               .caller = auth_caller_id(s->req),
-                              .refresh = s->refreshing,
+                              .refresh = serve_is_revalidating(s),
                               .peek = s->purpose != FLIGHT_FOR_BYTES,
                               .sizes = s->purpose == FLIGHT_FOR_SIZE,
-                              .background = c->sized, /* The miss has been counted. */
-                              .unreachable = s->unreachable,
-                              .has_rivals = serve_has_rivals(s),
+                              .background = notes->size_is_not_enough, /* The miss has been counted. */
+                              .unreachable = serve_facts(s)->store_is_down,
+                              .has_rivals = s->step.has_rivals,
                               .unnamed = unnamed && !s->want.is_named_by_path };
 
-    o.file.facts = unnamed ? &unknown : c->facts;
+    o.file.facts = unnamed ? &unknown : notes->listed;
     if (resume_is_in_doubt(s))
         (void)resume_begin_again(s);
     s->chase = calloc(1, sizeof *s->chase);
     check(s->chase != NULL);
     s->chase->serve = s;
     s->chase->follower.wake = on_wake;
-    record_member(s->req, s->members.list[s->at].name, "miss");
+    record_member(s->req, serve_member_name(s), "miss");
     record_wait(s->req, WAIT_COMMIT); /* of the claim; on_wake reports every other place */
     flight_join(s->worker, repo, &o, &s->chase->follower);
+    return PROGRESS_WAITS;
 }

@@ -1,15 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides which member of a group *owns* the file of a download. Another member may supply the file only if
- * its digest is the owner's.
+/* Gathers the facts from which the planner tells the *owner* of a download's file.
  *
  * If the group has served the file before, its record names the owner: serve_recall_owner reads the record
- * before the first member is asked, and serve_record_owner writes one after a successful reply. Otherwise the
- * owner is the first member that has the file (serve_claim). A proxy that cannot answer has what its stored
- * index lists, and the versions of which it has stored a file. serve_pass_over finds that out:
+ * before the first step, and serve_record_owner writes one after a successful reply.
  *
- *   serve_pass_over → settle_by_index → settle_by_version
+ * A proxy that supplies no file still has what its stored index lists, and the versions of which it has
+ * stored a file. The search for such *evidence* takes these steps, and each of them can end it:
  *
- * Each of the three can end the search with settle_as_owner or settle, which go on with the download. */
+ *   evidence_find → evidence_by_index → evidence_by_version */
 #include <string.h>
 
 #include "pantera/http/record.h"
@@ -17,16 +15,6 @@
 #include "pantera/reply/explain.h"
 #include "src/registry/proxy/path_record.h"
 #include "src/registry/proxy/serve.h"
-
-bool serve_claim(struct serve *s, const struct digest_values *digests)
-{
-    /* If the path names the bytes, all members have the same. */
-    if (s->want.expected.kinds || version_claim(&s->owner, s->at, digests))
-        return true;
-    explain(s->req, "ownership", s->members.list[s->at].name, EXPLAIN_SKIPPED,
-            "another member owns this version, and this one has no file with the same digest");
-    return false;
-}
 
 /* --- files that the group has served --- */
 
@@ -66,7 +54,7 @@ static void release_owner_prefer(struct serve *s)
     for (unsigned i = 0; i < s->members.count; i++) {
         overtakes |= i < owner.position && s->members.list[i].proxy;
         if (overtakes && i != owner.position)
-            s->candidates[i].turn = TURN_AFTER_OTHERS;
+            s->facts.members[i].yields_to_release_owner = true;
     }
 }
 
@@ -85,10 +73,9 @@ void serve_recall_owner(struct serve *s, const struct repo *repo)
     owner_put_first(s->req, &s->members, &owner);
 
     if (owner.is_known && want->accompanies) {
-        s->candidates[owner.position].has_version = true;
+        s->notes[owner.position].had_version = true;
     } else if (owner.is_known) {
-        s->owner = owner;
-        s->has_record = true;
+        s->facts.recorded_owner = owner;
     } else if (want->change != FILE_EXPIRES && file_identify(a, repo->type, path).kind != FILE_CHANGING) {
         s->records_owner = !want->accompanies && !want->hidden;
         release_owner_prefer(s);
@@ -102,31 +89,28 @@ void serve_record_owner(struct serve *s)
     const struct served_file file = serve_file(s);
     bool has_succeeded = s->is_answered && req->status >= 200 && req->status < 400;
 
-    if (s->records_owner && has_succeeded && !version_is_owned_before(&s->owner, s->at))
+    if (!s->records_owner || !has_succeeded)
+        return;
+    const struct version_owner owner = download_owner(&s->facts);
+    if (!version_is_owned_before(&owner, s->step.member))
         owner_record(s->req, &s->repo, serve_member(s), &file);
 }
 
 /* --- a proxy that has given no file --- */
 
-/* Goes on with the download, without a new claim for the current member. */
-static void settle(struct serve *s)
+static enum progress evidence_note(struct serve *s, enum evidence evidence)
 {
-    if (s->owner.is_known && s->owner.position == s->at)
-        explain(s->req, "ownership", s->members.list[s->at].name, EXPLAIN_PASSED,
+    serve_facts(s)->evidence = evidence;
+    const struct version_owner owner = download_owner(&s->facts);
+    if (owner.is_known && owner.position == s->step.member)
+        explain(s->req, "ownership", serve_member_name(s), EXPLAIN_PASSED,
                 "owns this version, so another member can supply it only with the same digest");
-    serve_members(s);
-}
-
-/* `digests` are those of the member's file, or NULL. */
-static void settle_as_owner(struct serve *s, const struct digest_values *digests)
-{
-    (void)serve_claim(s, digests);
-    settle(s);
+    return PROGRESS_NOTED;
 }
 
 static enum absence_status absence_of(const struct serve *s, const struct repo *proxy)
 {
-    if (s->candidates[s->at].is_absent || path_is_absent(proxy, s->want.path))
+    if (serve_notes(s)->is_absent || path_is_absent(proxy, s->want.path))
         return ABSENCE_BY_404;
     return path_record_read(s->worker, proxy, s->want.path, false).absence;
 }
@@ -138,8 +122,8 @@ static bool upstream_lacks_file(const struct serve *s, const struct repo *proxy)
     return absence != ABSENCE_NONE && absence != ABSENCE_UNLISTED;
 }
 
-static void stored_index_read(struct serve *s, const struct repo *proxy, const struct document *index,
-                              identity_cb *done)
+static enum progress stored_index_read(struct serve *s, const struct repo *proxy,
+                                       const struct document *index, identity_cb *done)
 {
     struct file_want want = s->want;
 
@@ -147,7 +131,7 @@ static void stored_index_read(struct serve *s, const struct repo *proxy, const s
     want.index_optional = false;
     want.stored_indexes_only = true;
     record_wait(s->req, WAIT_SANDBOX);
-    serve_question_ask(s, proxy, &want, done, NULL);
+    return serve_question_ask(s, proxy, &want, done);
 }
 
 static void on_version_list_read(enum err e, const struct why *why, const struct file_facts *facts,
@@ -155,10 +139,10 @@ static void on_version_list_read(enum err e, const struct why *why, const struct
 {
     struct serve *s = serve_question_end(question);
 
-    if (s && e == OK)
-        settle_as_owner(s, NULL);
-    else if (s)
-        settle(s);
+    if (!s)
+        return;
+    (void)evidence_note(s, e == OK ? EVIDENCE_HAS_VERSION : EVIDENCE_NONE);
+    serve_resume(s);
 }
 
 bool serve_wants_build(const struct serve *s, const struct repo *proxy)
@@ -199,76 +183,69 @@ static bool has_other_file(const struct serve *s, const struct repo *proxy)
 static bool should_have_version(const struct serve *s, const struct repo *proxy)
 {
     struct version_owner owner = release_owner(s);
-    bool has_served_version = owner.is_known ? owner.position == s->at : has_other_file(s, proxy);
+    bool has_served_version = owner.is_known ? owner.position == s->step.member : has_other_file(s, proxy);
 
-    return has_served_version || s->candidates[s->at].has_version ||
+    return has_served_version || serve_notes(s)->had_version ||
            member_is_responsible(&s->req->arena, proxy, s->want.package);
 }
 
-static void settle_by_version(struct serve *s)
+static enum progress evidence_by_version(struct serve *s, const struct repo *proxy)
 {
-    const struct repo *proxy = serve_member(s);
-    bool may_have_file = proxy && absence_of(s, proxy) == ABSENCE_NONE;
-
-    if (may_have_file && should_have_version(s, proxy))
-        settle_as_owner(s, NULL);
-    else if (may_have_file && s->want.version_list && !serve_wants_build(s, proxy))
-        stored_index_read(s, proxy, s->want.version_list, on_version_list_read);
-    else
-        settle(s);
+    if (absence_of(s, proxy) != ABSENCE_NONE)
+        return evidence_note(s, EVIDENCE_NONE);
+    if (should_have_version(s, proxy))
+        return evidence_note(s, EVIDENCE_HAS_VERSION);
+    if (s->want.version_list && !serve_wants_build(s, proxy))
+        return stored_index_read(s, proxy, s->want.version_list, on_version_list_read);
+    return evidence_note(s, EVIDENCE_NONE);
 }
 
 /* An index may have given the digests before a further document failed. */
-static void settle_by_index(struct serve *s, enum err e, const struct file_facts *facts)
+static enum progress evidence_by_index(struct serve *s, enum err e, const struct file_facts *listed)
 {
     const struct repo *proxy = serve_member(s);
     bool is_complete = !s->want.index_optional; /* the index has every file of the proxy */
 
-    if (e != ERR_NOT_FOUND && facts->digests.kinds)
-        settle_as_owner(s, &facts->digests);
-    else if (!proxy || (e == ERR_NOT_FOUND && is_complete) || upstream_lacks_file(s, proxy))
-        settle(s);
-    else if (e == OK && (is_complete || facts->released_ms))
-        settle_as_owner(s, NULL);
-    else
-        settle_by_version(s);
+    if (e != ERR_NOT_FOUND && listed->digests.kinds) {
+        serve_facts(s)->digests = listed->digests;
+        return evidence_note(s, EVIDENCE_HAS_VERSION);
+    }
+    if (!proxy || (e == ERR_NOT_FOUND && is_complete) || upstream_lacks_file(s, proxy))
+        return evidence_note(s, EVIDENCE_NONE);
+    if (e == OK && (is_complete || listed->released_ms))
+        return evidence_note(s, EVIDENCE_HAS_VERSION);
+    return evidence_by_version(s, proxy);
 }
 
-static void on_index_read(enum err e, const struct why *why, const struct file_facts *facts, void *question)
+static void on_index_read(enum err e, const struct why *why, const struct file_facts *listed, void *question)
 {
     struct serve *s = serve_question_end(question);
 
-    if (s)
-        settle_by_index(s, e, facts);
+    if (s && evidence_by_index(s, e, listed) == PROGRESS_NOTED)
+        serve_resume(s);
 }
 
 /* Saves reading an index in the usual case, in which the package comes from a later member. */
 static bool is_surely_no_owner(const struct serve *s, const struct repo *proxy)
 {
-    const struct candidate *c = &s->candidates[s->at];
+    const struct member_notes *notes = serve_notes(s);
 
     if (s->want.locate && !s->want.index_optional)
         return serve_known_unlisted(s);
-    if (c->facts || s->want.index_is_checksum)
-        return c->is_absent;
+    if (notes->listed || s->want.index_is_checksum)
+        return notes->is_absent;
     return upstream_lacks_file(s, proxy);
 }
 
-void serve_pass_over(struct serve *s, enum turn turn)
+enum progress evidence_find(struct serve *s)
 {
-    struct candidate *c = &s->candidates[s->at];
     const struct repo *proxy = serve_member(s);
 
-    serve_waiting_end(s);
-    c->turn = turn;
-    if (!proxy || !serve_has_rivals(s) || version_is_owned_before(&s->owner, s->at))
-        serve_members(s);
-    else if (is_surely_no_owner(s, proxy))
-        settle(s);
-    else if (c->facts)
-        settle_by_index(s, OK, c->facts);
-    else if (s->want.locate)
-        stored_index_read(s, proxy, s->want.index, on_index_read);
-    else
-        settle_by_version(s);
+    if (!proxy || is_surely_no_owner(s, proxy))
+        return evidence_note(s, EVIDENCE_NONE);
+    if (serve_notes(s)->listed)
+        return evidence_by_index(s, OK, serve_notes(s)->listed);
+    if (s->want.locate)
+        return stored_index_read(s, proxy, s->want.index, on_index_read);
+    return evidence_by_version(s, proxy);
 }

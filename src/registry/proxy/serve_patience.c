@@ -9,11 +9,11 @@
 
 enum { LOOK_UP_MS = 250 }; /* for reading a stored index, whose digest a later member must match */
 
-/* Whether a member that has yet to take its turn has stored the file, or can fetch it by its digest. */
+/* Whether another member that is still in the running has stored the file, or can fetch it by its digest. */
 static bool has_substitute(const struct serve *s)
 {
     for (unsigned i = 0; i < s->members.count; i++)
-        if (i != s->at && s->candidates[i].turn != TURN_OVER &&
+        if (i != s->step.member && s->facts.members[i].obstacle == OBSTACLE_NONE &&
             (s->want.expected.kinds ||
              member_has_file(s->worker->registry, &s->members.list[i], s->want.path)))
             return true;
@@ -25,12 +25,12 @@ static void on_patience_over(uv_timer_t *timer)
 {
     struct serve *s = timer->data;
 
-    if ((!s->chase && !s->question) || s->unreachable || s->refreshing || s->resume.compares ||
-        serve_flight_is_answered(s) || !has_substitute(s))
+    if (serve_flight_is_answered(s) || !has_substitute(s))
         return;
-    explain(s->req, "upstream", s->members.list[s->at].name, EXPLAIN_REFUSED,
-            "the upstream of '%.100s' is not responding", s->members.list[s->at].name);
-    serve_pass_over(s, TURN_AFTER_OTHERS);
+    explain(s->req, "upstream", serve_member_name(s), EXPLAIN_REFUSED,
+            "the upstream of '%.100s' is not responding", serve_member_name(s));
+    serve_facts(s)->is_silent = true;
+    serve_resume(s);
 }
 
 void serve_patience_begin(struct serve *s, const struct repo *proxy)

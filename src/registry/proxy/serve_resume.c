@@ -6,7 +6,7 @@
  * A *note* has the size and the SHA-256 of the bytes that were sent. resume_is_in_doubt finds the next note
  * that has not been cleared. For a stored file, these steps follow:
  *
- *     resume_compare → on_opened → on_digested → note_evaluate → serve_members, or the error 409 */
+ *     resume_compare → on_opened → on_digested → note_evaluate → serve_resume, or the error 409 */
 #include <stdlib.h>
 #include <string.h>
 
@@ -91,9 +91,9 @@ static void note_evaluate(struct serve *s, const char *stored_sha256)
         unverified_note_delete(s->worker, &c->note);
         c->cleared_member = c->member;
         c->cleared_key = c->note.key;
-        serve_members(s);
+        serve_resume(s);
     } else if (resume_begin_again(s)) {
-        serve_members(s);
+        serve_resume(s);
     } else {
         fail(&why, ERR_CONFLICT,
              "an earlier download of '%.100s' may have been corrupt; delete the partial file and download it "
@@ -111,7 +111,6 @@ static void on_digested(struct work *work)
     result_file_close(n->prefix.fd);
     if (s) {
         s->question = NULL;
-        s->resume.compares = false;
         note_evaluate(s, n->prefix.sha256);
     }
     free(n);
@@ -136,6 +135,5 @@ void resume_compare(struct serve *s, const struct repo *member)
     n->question.serve = s;
     n->prefix.size = s->resume.note.size;
     s->question = &n->question;
-    s->resume.compares = true;
     registry_fd(s->worker, member, s->want.path, INT64_MAX, on_opened, n);
 }

@@ -50,7 +50,7 @@ void site_variant_choose(struct serve *s)
 {
     s->plain_path = s->want.path;
     s->want.path = variant_path(s);
-    s->candidates[s->at] = (struct candidate){ .turn = TURN_OPEN };
+    serve_forget_member(s, s->step.member);
 }
 
 /* GitHub says that every download varies, although all clients get the same file. */
@@ -58,7 +58,7 @@ bool site_variant_give_up(struct serve *s, const struct repo *proxy)
 {
     struct warm_entry *copy;
 
-    if (!s->plain_path || s->unreachable ||
+    if (!s->plain_path || serve_facts(s)->store_is_down ||
         entry_get(s->worker->registry, proxy->id, s->plain_path, &copy) != OK)
         return false;
     bool will_do = strcmp(s->want.accept, "*/*") == 0 || accept_names(s->want.accept, copy->row.content_type);
@@ -66,7 +66,8 @@ bool site_variant_give_up(struct serve *s, const struct repo *proxy)
         s->want.path = s->plain_path;
         s->want.accept = copy->accept ? arena_strdup(&s->req->arena, copy->accept) : s->want.accept;
         s->plain_path = NULL;
-        s->candidates[s->at] = (struct candidate){ .turn = TURN_OPEN, .refreshed = true };
+        serve_forget_member(s, s->step.member);
+        serve_notes(s)->copy_is_revalidated = true;
         stale_answer_mark(s->req, proxy);
     }
     warm_release(copy);

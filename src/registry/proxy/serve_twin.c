@@ -3,7 +3,7 @@
  * The twin's bytes get the wanted path too, and the download goes on as for any stored file. If a step fails,
  * the file is fetched after all.
  *
- *   find candidates → digest one, unless its row has the digest → copy its origin → link → serve_members */
+ *   find candidates → digest one, unless its row has the digest → copy its origin → link → serve_resume */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -39,7 +39,7 @@ struct twin_search {
 static void search_end(struct twin_search *t)
 {
     if (t->task.req)
-        serve_members(t->serve);
+        serve_resume(t->serve);
     task_free(&t->task);
 }
 
@@ -166,16 +166,12 @@ static void namesakes_offer(struct twin_search *t, const struct repo *proxy, con
                    arena_printf(a, "%s/%s/%s", want->package, versions[i].name, want->path + strlen(folder)));
 }
 
-bool serve_twin(struct serve *s, const struct repo *proxy)
+enum progress twin_link(struct serve *s, const struct repo *proxy)
 {
     const struct file_want *want = &s->want;
-    struct candidate *c = &s->candidates[s->at];
-
-    /* The twins of a copy that the store has lost are lost too. */
-    if (!want->facts || !want->facts->digests.kinds || c->twin_sought || s->peeks || s->lost_once)
-        return false;
-    c->twin_sought = true;
     struct twin_search *t = task_new(sizeof *t, s->req, proxy);
+
+    serve_facts(s)->lacks_twin = true; /* If one is linked, the proxy has a copy. */
     t->serve = s;
     t->wanted = want->facts->digests;
     t->size = want->facts->size;
@@ -187,11 +183,11 @@ bool serve_twin(struct serve *s, const struct repo *proxy)
         namesakes_offer(t, proxy, want);
     if (!t->count) {
         task_free(&t->task);
-        return false;
+        return PROGRESS_NOTED;
     }
     if (rows_have_digest)
         origin_store(t);
     else
         twin_open(t, proxy);
-    return true;
+    return PROGRESS_WAITS;
 }
