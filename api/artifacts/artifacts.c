@@ -24,6 +24,7 @@
 #include "pantera/registry/document.h"
 #include "pantera/registry/offer.h"
 #include "pantera/registry/reach.h"
+#include "pantera/registry/stored_path.h"
 
 enum { TREE_LIMIT = 1000, COUNTED_MAX = 10000 };
 
@@ -98,15 +99,12 @@ const char *artifacts_query_path(struct http_request *req, enum artifacts_path_k
 const struct repo *artifacts_holder(struct http_request *req, const struct repo *repo, const char *path)
 {
     struct worker *w = worker_of(req);
-    struct artifact_row row;
 
     if (repository_kind(repo) != REPO_GROUP)
         return repo;
-    struct offers *offers = offers_new(&req->arena, repo->name);
+    int64_t id = stored_path_holder(offers_new(&req->arena, repo->name), w->reader, &req->arena, path);
     for (const struct repo **m = registry_members(w->registry, &req->arena, repo, REPO_GROUP); *m; m++)
-        if (!artifact_get(w->reader, &req->arena, (*m)->id, path, &row) && !row.hidden &&
-            offers_name(offers, w->reader, (*m)->id,
-                        &(struct artifact_label){ .path = path, .name = row.name }))
+        if ((*m)->id == id)
             return *m;
     return repo;
 }
@@ -167,27 +165,48 @@ static unsigned tree_limit(struct http_request *req)
 }
 
 /* ?details=true saves programs that compare or copy a repository one request for each file. */
-static void details_add(struct http_request *req, const struct repo *repo, const char *path, json_t *item)
+static void details_add(struct http_request *req, int64_t holder, const char *path,
+                        const struct artifact_row *row, json_t *item)
 {
-    const char *wanted = query_get(&req->arena, req->query, "details");
-    struct artifact_row row;
+    struct meta_reader *reader = worker_of(req)->reader;
     char time[32];
 
-    if (!wanted || strcmp(wanted, "true") != 0 || artifacts_row(req, repo, path, &row))
-        return;
-    json_object_set_new(item, "created", json_string(clock_rfc3339(row.created_ms, time)));
-    json_object_set_new(item, "checksums", artifacts_checksums(&row.digests));
-    struct meta_reader *reader = worker_of(req)->reader;
-    int64_t holder = artifacts_holder(req, repo, path)->id;
-    json_object_update_new(item, json_pack("{s:s*, s:s*, s:o}", "content_type", row.content_type, "origin",
+    json_object_set_new(item, "created", json_string(clock_rfc3339(row->created_ms, time)));
+    json_object_set_new(item, "checksums", artifacts_checksums(&row->digests));
+    json_object_update_new(item, json_pack("{s:s*, s:s*, s:o}", "content_type", row->content_type, "origin",
                                            import_origin(reader, &req->arena, holder, path), "properties",
                                            properties_get(reader, holder, path)));
     if (import_is_undated(reader, holder, path))
         json_object_set_new(item, "undated", json_true());
 }
 
-static json_t *tree_item(struct http_request *req, const struct repo *repo, const char *folder,
-                         const struct registry_entry *e)
+/* Several members of a group can have the path, so the entry may be that of another build. A file that the
+ * repository does not serve stays in the tree, but has no details. */
+static void holder_describe(struct http_request *req, const struct repo *repo, struct offers *offers,
+                            const char *path, json_t *item)
+{
+    const char *details = query_get(&req->arena, req->query, "details");
+    bool wants_details = details && strcmp(details, "true") == 0;
+    struct meta_reader *reader = worker_of(req)->reader;
+    struct artifact_row row;
+    char time[32];
+
+    if (!wants_details && repository_kind(repo) != REPO_GROUP)
+        return;
+    int64_t holder = stored_path_holder(offers, reader, &req->arena, path);
+    if (!holder || artifact_get(reader, &req->arena, holder, path, &row) != OK)
+        return;
+    const struct artifact_label label = { path, row.name, row.version, row.hidden };
+    if (!reach_has_file(req->reach, &label))
+        return;
+    json_object_set_new(item, "size", json_integer(row.size));
+    json_object_set_new(item, "modified", json_string(clock_rfc3339(row.modified_ms, time)));
+    if (wants_details)
+        details_add(req, holder, path, &row, item);
+}
+
+static json_t *tree_item(struct http_request *req, const struct repo *repo, struct offers *offers,
+                         const char *folder, const struct registry_entry *e)
 {
     struct arena *a = &req->arena;
     const char *path = *folder ? arena_printf(a, "%s/%s", folder, e->name) : e->name;
@@ -200,7 +219,7 @@ static json_t *tree_item(struct http_request *req, const struct repo *repo, cons
     if (!e->directory) {
         json_object_set_new(item, "size", json_integer(e->size));
         json_object_set_new(item, "modified", json_string(clock_rfc3339(e->modified_ms, time)));
-        details_add(req, repo, path, item);
+        holder_describe(req, repo, offers, path, item);
     }
     return item;
 }
@@ -257,10 +276,11 @@ void artifacts_tree(struct http_request *req)
         return;
     const char *parts = query_get(a, req->query, "parts");
     bool lists_parts = parts && strcmp(parts, "true") == 0 && *type_versions(repo->type); /* of images */
+    struct offers *offers = offers_new(a, repo->name);
     items = json_array();
     for (unsigned i = 0; i < count; i++)
         if (!entries[i].hidden || lists_parts || repo->settings->build_cache)
-            json_array_append_new(items, tree_item(req, repo, folder, &entries[i]));
+            json_array_append_new(items, tree_item(req, repo, offers, folder, &entries[i]));
     if (more) {
         const struct registry_entry *last = &entries[count - 1];
         marker = arena_printf(a, "%s%s", last->name, last->directory ? "/" : "");

@@ -12,7 +12,7 @@
 #include "pantera/packages/model.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
-#include "pantera/registry/verdict.h"
+#include "pantera/registry/stored_path.h"
 
 enum { TOKEN_SECONDS = 60 };
 
@@ -43,31 +43,31 @@ static void send_allowed(struct http_request *req, const struct repo *holder, co
 
 /* Only an export gets the descriptors of blocked versions, which builds read too. Where a document lists the
  * versions, even an export does not, because the import of a descriptor would list its version. */
-static enum err path_judge(struct http_request *req, const struct repo *repo, const char *path,
-                           struct why *why)
+static enum blocked_descriptors descriptors_for(const struct http_request *req, const struct repo *repo)
 {
-    struct registry *r = worker_of(req)->registry;
     const char *purpose = http_header(req, "pantera-purpose");
 
     if (purpose && strcmp(purpose, "export") == 0 && !model_has_document(package_model(repo->type)))
-        return registry_download_allowed(r, repo, path, why);
-    return registry_allowed(r, repo, path, why);
+        return DESCRIPTORS_ALLOWED;
+    return DESCRIPTORS_REFUSED;
 }
 
 static void send_file(struct http_request *req, const struct repo *asked, const char *path)
 {
-    const struct repo *repo = artifacts_holder(req, asked, path);
-    const struct format *format = format_find(repo->format);
+    const struct stored_path wanted = { path, descriptors_for(req, asked) };
+    const struct repo *repo;
     struct why why = { "" };
+    enum err e = stored_path_resolve(worker_of(req)->registry, &req->arena, asked, wanted, &repo, &why);
 
-    if (!reach_has_stored(req->reach, worker_of(req), repo, path)) {
+    if (e == ERR_NOT_FOUND || !reach_has_stored(req->reach, worker_of(req), repo, path)) {
         artifacts_missing(req, path);
         return;
     }
-    if (path_judge(req, repo, path, &why) != OK) {
-        reply_fail(req, ERR_FORBIDDEN, &why);
+    if (e != OK) {
+        reply_fail(req, e, &why);
         return;
     }
+    const struct format *format = format_find(repo->format);
     req->dates_can_go_back = repository_kind(asked) != REPO_LOCAL;
     if (format->stored_judge)
         format->stored_judge(req, asked, repo, path, send_allowed);

@@ -141,14 +141,12 @@ const struct repo *owner_of_version(struct registry *r, struct arena *a, const s
     return position < members.count ? member_repo(r, &members.list[position]) : NULL;
 }
 
-void owner_put_first(struct http_request *req, struct members *members, struct version_owner *owner)
+void owner_move_first(struct members *members, struct version_owner *owner)
 {
     struct group_member *list = members->list;
 
     if (!owner->is_known)
         return;
-    explain(req, "ownership", list[owner->position].name, EXPLAIN_PASSED,
-            "owns this version, because the group has already served it from this member");
     for (unsigned i = owner->position; i-- > 0;) {
         struct group_member earlier = list[i];
         if (!earlier.proxy)
@@ -156,6 +154,14 @@ void owner_put_first(struct http_request *req, struct members *members, struct v
         memmove(&list[i], &list[i + 1], (owner->position - i) * sizeof *list);
         list[owner->position--] = earlier;
     }
+}
+
+void owner_put_first(struct http_request *req, struct members *members, struct version_owner *owner)
+{
+    if (owner->is_known)
+        explain(req, "ownership", members->list[owner->position].name, EXPLAIN_PASSED,
+                "owns this version, because the group has already served it from this member");
+    owner_move_first(members, owner);
 }
 
 enum err owner_lacks_file(struct arena *a, const char *group, const char *owner,

@@ -17,6 +17,8 @@ struct version_owner owner_of_release(struct registry *r, struct arena *a, const
                                       const struct members *members, const struct served_file *file);
 
 /* Moves the earlier proxies behind a known owner, and updates its position. */
+void owner_move_first(struct members *members, struct version_owner *owner);
+/* The same, with a step for `explain`. */
 void owner_put_first(struct http_request *req, struct members *members, struct version_owner *owner);
 
 /* The error for a file that its recorded owner no longer has. Returns NOT_FOUND. */

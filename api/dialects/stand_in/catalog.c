@@ -5,7 +5,7 @@
  *   1. On the loop, catalog_new collects the shelves, and catalog_start hands the search to the pool.
  *   2. There, job_run calls the dialect's `run`, which writes the answer with the help of catalog_walk:
  *      member_walk reads each member's rows, on_row filters them, and item_give passes a file or a folder on,
- *      unless an earlier member of the group has the same path.
+ *      unless the group takes that path from another member.
  *   3. Back on the loop, job_done calls the dialect's `done`, which sends the answer.
  *
  * A *shallow* walk lists one folder: at the first file of a subfolder, it gives that folder and skips past
@@ -23,6 +23,7 @@
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/search_job.h"
+#include "pantera/registry/stored_path.h"
 
 #define ANSWER_BYTES MIB(64)
 #define BUDGET_INPUT_BYTES MIB(7) /* gives four seconds and 288 MiB */
@@ -157,29 +158,27 @@ struct walk {
     bool stopped;
 };
 
-static bool earlier_member_has(const struct walk *w)
+static bool belongs_to_other_member(const struct walk *w)
 {
     const struct catalog_item *item = &w->item;
-    struct artifact_row row;
+    const struct shelf *shelf = item->shelf;
 
-    if (item->is_folder && item->shelf->member_count > 1) {
+    if (shelf->member_count == 1)
+        return false;
+    if (item->is_folder) {
         bool is_given = json_object_get(w->folders, item->path) != NULL;
         json_object_set_new(w->folders, item->path, json_true());
         return is_given;
     }
-    for (unsigned i = 0; i < item->member; i++)
-        if (artifact_get(w->reader, item->scratch, item->shelf->members[i], item->path, &row) == OK &&
-            offers_name(item->shelf->offers, w->reader, item->shelf->members[i],
-                        &(struct artifact_label){ .path = item->path, .name = row.name }))
-            return true;
-    return false;
+    return stored_path_holder(shelf->offers, w->reader, item->scratch, item->path) !=
+           shelf->members[item->member];
 }
 
 static void item_give(struct walk *w, const char *path, bool is_folder)
 {
     w->item.path = path;
     w->item.is_folder = is_folder;
-    if (!w->stopped && !earlier_member_has(w))
+    if (!w->stopped && !belongs_to_other_member(w))
         w->stopped = !w->each(&w->item, w->arg);
 }
 

@@ -9,6 +9,7 @@
 #include "pantera/meta/artifacts/made_folder.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
+#include "pantera/registry/stored_path.h"
 
 bool layout_has(struct http_request *req, const struct repo *repo, const char *path)
 {
@@ -38,18 +39,18 @@ bool layout_has_folder(struct http_request *req, const struct repo *repo, const 
     return layout_has_files_in(req, repo, path) || made_folder_exists(worker_of(req)->reader, repo->id, path);
 }
 
-static void stored_send(struct http_request *req, const struct repo *repo, const struct repo *holder,
-                        const char *path)
+static void stored_send(struct http_request *req, const struct repo *repo, const char *path)
 {
-    struct registry *registry = worker_of(req)->registry;
+    const struct stored_path wanted = { path, DESCRIPTORS_REFUSED };
+    const struct repo *holder;
     struct why why;
 
     if (!artifacts_part_named(req, repo->name, REPO_READ))
         return;
-    if (reach_has_stored(req->reach, worker_of(req), holder, path) &&
-        registry_allowed(registry, holder, path, &why))
-        reply_fail(req, ERR_FORBIDDEN, &why);
-    else if (!registry_get(req, holder, path, reply_fail))
+    enum err e = stored_path_resolve(worker_of(req)->registry, &req->arena, repo, wanted, &holder, &why);
+    if (e == ERR_FORBIDDEN && reach_has_stored(req->reach, worker_of(req), holder, path))
+        reply_fail(req, e, &why);
+    else if (e == ERR_NOT_FOUND || !registry_get(req, holder, path, reply_fail))
         artifacts_missing(req, path);
 }
 
@@ -60,7 +61,7 @@ void layout_serve(struct http_request *req, const struct repo *repo, const char 
     const struct repo *holder = by_stored_path ? artifacts_holder(req, repo, path) : NULL;
 
     if (holder && layout_has(req, holder, path))
-        stored_send(req, repo, holder, path);
+        stored_send(req, repo, path);
     else
         format_serve(req, format_find(repo->format), repo,
                      req->method == HTTP_M_PUT ? path : layout_translate(req, repo, path));

@@ -9,9 +9,14 @@
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/package.h"
 
+struct group;
 struct offers;
+struct repo;
 /* Of the repository with that name. It reads nothing before the first question. */
 struct offers *offers_new(struct arena *a, const char *repo);
+/* That repository, and its members. Anything but a group is its own only member. */
+const struct repo *offers_repo(struct offers *o, struct meta_reader *r);
+const struct group *offers_group(struct offers *o, struct meta_reader *r);
 
 /* False: the member is a proxy and the file's package is ours, so the file must not be shown. */
 bool offers_name(struct offers *o, struct meta_reader *r, int64_t member_id,

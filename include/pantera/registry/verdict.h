@@ -41,10 +41,6 @@ struct cooldown_verdict stored_file_verdict(struct stored_policy *p, const char 
 /* The part of registry_allowed about the cooldown of a download site's copy, which may be hidden. */
 enum err registry_edition_allowed(struct registry *r, const struct repo *repo, const char *path,
                                   struct why *why);
-/* As registry_allowed, for a caller that goes on with registry_get_as. The descriptor of a blocked version
- * passes, as it does for a client, because that function judges its bytes. On the loop. */
-enum err registry_download_allowed(struct registry *r, const struct repo *repo, const char *path,
-                                   struct why *why);
 
 /* Lets a list skip the versions of most packages. The cooldown and the pull rules do not count. */
 enum { BLOCKS_POSSIBLE_FILES = 20 };

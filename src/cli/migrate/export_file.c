@@ -109,8 +109,10 @@ static bool policy_allows(struct export_run *x, const struct exported *e, const 
         return true;
     if (r.status == 403)
         export_withhold(x, e->path, answer_error(&x->arena, &r));
-    else if (r.status == 404 && !e->sha256 && x->is_cache) /* The tree has no digests for a hidden name. */
-        export_withhold(x, e->path, "the group does not take this name from a proxy");
+    else if (r.status == 404 && !e->sha256 && x->is_cache) /* The tree has no digests for such a file. */
+        export_withhold(
+            x, e->path,
+            "its name is excluded from this proxy, or another member of the group owns the version");
     else
         migration_fail(&x->m, "%s: %s", path, answer_error(&x->arena, &r));
     return false;

@@ -79,14 +79,28 @@ static void offers_load(struct offers *o, struct meta_reader *r)
     arena_on_release(a, offers_release, o);
 }
 
-/* NULL: it has left the group. */
-static const struct group_member *offers_member(struct offers *o, struct meta_reader *r, int64_t id)
+const struct repo *offers_repo(struct offers *o, struct meta_reader *r)
 {
     if (!o->members)
         offers_load(o, r);
-    for (unsigned i = 0; i < o->group.member_count; i++)
-        if (o->group.members[i].id == id)
-            return &o->group.members[i];
+    return &o->repo;
+}
+
+const struct group *offers_group(struct offers *o, struct meta_reader *r)
+{
+    if (!o->members)
+        offers_load(o, r);
+    return &o->group;
+}
+
+/* NULL: it has left the group. */
+static const struct group_member *offers_member(struct offers *o, struct meta_reader *r, int64_t id)
+{
+    const struct group *group = offers_group(o, r);
+
+    for (unsigned i = 0; i < group->member_count; i++)
+        if (group->members[i].id == id)
+            return &group->members[i];
     return NULL;
 }
 

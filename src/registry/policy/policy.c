@@ -512,10 +512,8 @@ enum err policy_enforce_unnamed(struct worker *w, const struct repo *repo, const
     return e ? fail(why, e, "this file is not listed in any index: %s", reason.text) : OK;
 }
 
-/* Judges a file that is requested by its path alone, as the management API does. Requests through a format
- * are judged in serve.c and get.c, and in the format's `compose`. */
-static enum err stored_path_judge(struct registry *r, const struct repo *repo, const char *path,
-                                  bool spares_descriptor, struct why *why)
+enum err policy_enforce_stored(struct registry *r, const struct repo *repo, const char *path,
+                               bool spares_descriptor, struct why *why)
 {
     struct warm_entry *entry;
     int64_t until_ms = 0;
@@ -544,11 +542,5 @@ static enum err stored_path_judge(struct registry *r, const struct repo *repo, c
 
 enum err registry_allowed(struct registry *r, const struct repo *repo, const char *path, struct why *why)
 {
-    return stored_path_judge(r, repo, path, false, why);
-}
-
-enum err registry_download_allowed(struct registry *r, const struct repo *repo, const char *path,
-                                   struct why *why)
-{
-    return stored_path_judge(r, repo, path, true, why);
+    return policy_enforce_stored(r, repo, path, false, why);
 }

@@ -158,6 +158,9 @@ struct policy_download {
 /* The verdict and policy_refuse in one call. */
 enum err policy_enforce(struct worker *w, const struct repo *repo, const struct policy_download *d,
                         struct why *why, int64_t *ret_until_ms);
+/* For a file that is requested by its path alone, and so is known only by its row. `repo` is no group. */
+enum err policy_enforce_stored(struct registry *r, const struct repo *repo, const char *path,
+                               bool spares_descriptor, struct why *why);
 /* Names of files lack the epoch, so a guessed version is checked in each epoch that a block has. */
 enum err policy_enforce_epochs(struct worker *w, const struct repo *repo, const char *package,
                                const char *version, struct why *why, int64_t *ret_until_ms);

@@ -1,0 +1,245 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Sends each rule of proxies and groups through each way of reading a stored file. The console, exports,
+listings and dialects must agree with the format's own download about the bytes and the verdict."""
+import base64
+import contextlib
+import pathlib
+import tempfile
+from urllib.parse import quote
+
+import pytest
+
+from drivers import FORMATS, sha256
+from pantera import Node, wait_until
+from places import Place
+from relays import Relay, days_ago
+from stand_ins import BOTH
+
+VERSION = "1.0.0"
+# Images are read and exported through their own protocol. A conda group records no owners.
+KINDS = [kind for kind in FORMATS if kind.merges_members and kind.name not in ("docker", "conda")]
+
+
+@pytest.fixture(name="dialect_place", scope="module")
+def place_with_dialects(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("reading")
+    node = Node(str(folder), config=BOTH).start()
+    yield Place([node], folder)
+    node.stop()
+
+
+def tree(admin, repo, folder=""):
+    for item in admin.must("GET", f"/repositories/{repo}/tree?details=true&path={quote(folder)}")["items"]:
+        if item["type"] == "directory":
+            yield from tree(admin, repo, item["path"])
+        else:
+            yield item
+
+
+class Rivals:
+    """A group of two proxies. It has served the second one's build, and then the first has cached its own."""
+
+    def __init__(self, place, kind, cleanup):
+        self.place, self.kind, self.admin, self.cleanup = place, kind, place.admin, cleanup
+        self.package = kind.packages[0]
+        self.origins = [place.repository(kind), place.repository(kind)]
+        place.publish(kind, self.origins[1], self.package, VERSION, "served")
+        self.relays = {}
+        self.first, self.second = (self.proxy(origin) for origin in self.origins)
+        self.repo = place.group(kind, self.first, self.second)  # the one that is read
+        self.served = self.fetch(self.repo)
+        place.publish(kind, self.origins[0], self.package, VERSION, "rival")
+        self.rival = self.fetch(self.first)
+        assert self.rival != self.served
+
+    def proxy(self, origin):
+        relay = self.cleanup.enter_context(contextlib.closing(Relay(self.place)))
+        relay.change = lambda answer: answer.headers.update({"Last-Modified": days_ago(0)})
+        name = self.place.proxy_of(self.kind, [relay.remote(self.kind, origin)])
+        self.relays[name] = relay
+        return name
+
+    def download(self, repo):
+        if self.kind.has_index:
+            self.kind.index(self.admin, repo, self.package)
+        return self.kind.download(self.admin, repo, self.package, VERSION)
+
+    def fetch(self, repo):
+        def attempt():  # A proxy reads an index again at most once a second for a file that it lacks.
+            got = self.download(repo)
+            return got.status == 200 and got.body
+
+        return wait_until(f"{repo} serves the version", attempt, pause=0.2)
+
+    def path_of(self, proxy, data):
+        files = tree(self.admin, proxy)
+        return next(file["path"] for file in files if file["checksums"]["sha256"] == sha256(data))
+
+    def mirror_add(self):
+        mirror = self.proxy(self.origins[1])
+        assert self.fetch(mirror) == self.served
+        self.place.configure(self.repo, members=[self.first, self.second, mirror])
+        return mirror
+
+    def owner_lose(self):
+        self.admin.must("DELETE", f"/repositories/{self.second}/cache")
+        self.relays[self.second].every = Relay.status(404)
+
+    def block(self, *exempt):
+        body = {"reason": "bad", "exempt": [*self.origins, *exempt]}
+        block = self.admin.must("POST", "/blocks", body | self.kind.blocked(self.package, VERSION))
+        self.cleanup.callback(self.admin.must, "DELETE", f"/blocks/{block['id']}")
+
+
+# --- rules: each returns the bytes that clients get, or the status of their refusal ---
+
+
+def recorded_owner(r):
+    return r.served
+
+
+def first_member_without_a_record(r):
+    r.repo = r.place.group(r.kind, r.first, r.second)
+    return r.rival
+
+
+def owner_has_lost_the_file(r):
+    r.owner_lose()
+    return 404
+
+
+def mirror_stands_in(r):
+    r.mirror_add()
+    r.owner_lose()
+    return r.served
+
+
+def owner_is_blocked(r):
+    r.block(r.first)
+    return 403
+
+
+def mirror_is_exempt(r):
+    r.block(r.mirror_add())
+    return r.served
+
+
+def owner_is_in_cooldown(r):
+    r.place.configure(r.second, cooldown={"duration": "7d"})
+    return 403 if r.kind.dated_by or r.kind.name == "file" else r.served
+
+
+def owner_denies_the_name(r):
+    r.place.configure(r.second, deny_upstream=["*"])
+    return r.rival
+
+
+def group_denies_the_name(r):
+    r.place.configure(r.repo, deny_upstream=["*"])
+    return 404
+
+
+def name_is_hosted(r):
+    r.place.configure(r.repo, members=[r.first, r.second, r.place.filled(r.kind, [r.package], ["1.1.0"])])
+    return 404
+
+
+def proxy_denies_the_name(r):
+    r.repo = r.second
+    r.place.configure(r.second, deny_upstream=["*"])
+    return 404
+
+
+def proxy_has_other_names(r):
+    r.repo = r.second
+    r.place.configure(r.second, only_upstream=["unrelated*"])
+    return 404
+
+
+RULES = (recorded_owner, first_member_without_a_record, owner_has_lost_the_file, mirror_stands_in,
+         owner_is_blocked, mirror_is_exempt, owner_is_in_cooldown, owner_denies_the_name,
+         group_denies_the_name, name_is_hosted, proxy_denies_the_name, proxy_has_other_names)
+
+# --- ways to get the bytes: each returns a response ---
+
+
+def console(admin, repo, path):
+    return admin.api("GET", f"/repositories/{repo}/artifact/download?path={quote(path)}")
+
+
+def artifactory(admin, repo, path):
+    return admin.repo("GET", f"/artifactory/{repo}/{quote(path)}")
+
+
+def nexus(admin, repo, path):
+    return admin.repo("GET", f"/repository/{repo}/{quote(path)}")
+
+
+# --- ways to get the digest: each returns a list ---
+
+
+def listed_by_console(admin, repo, path):
+    files = [file for file in tree(admin, repo) if file["path"] == path]
+    return [file["checksums"]["sha256"] for file in files if "checksums" in file]
+
+
+def listed_by_nexus(admin, repo, path):
+    items = admin.repo("GET", f"/service/rest/v1/assets?repository={repo}").json()["items"]
+    return [item["checksum"]["sha256"] for item in items if item["path"].lstrip("/") == path]
+
+
+def listed_by_artifactory(admin, repo, path):
+    files = admin.repo("GET", f"/artifactory/api/storage/{repo}?list&deep=1").json()["files"]
+    return [file["sha2"] for file in files if file["uri"] == "/" + path]
+
+
+def described_by_console(admin, repo, path):
+    got = admin.api("GET", f"/repositories/{repo}/artifact?path={quote(path)}")
+    return [got.json()["checksums"]["sha256"]] if got.status == 200 else []
+
+
+def described_by_artifactory(admin, repo, path):
+    got = admin.repo("GET", f"/artifactory/api/storage/{repo}/{quote(path)}")
+    return [got.json()["checksums"]["sha256"]] if got.status == 200 else []
+
+
+def exported(place, repo, builds):
+    """The builds that an export has, as files or inside the documents that publish them."""
+    with tempfile.TemporaryDirectory(dir=place.folder) as folder:
+        place.cli("export", repo, folder + "/export", "--repo-url", f"http://127.0.0.1:{place.nodes[0].port}")
+        written = b"".join(file.read_bytes() for file in pathlib.Path(folder).rglob("*") if file.is_file())
+    return {build for build in builds if build in written or base64.b64encode(build) in written}
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.__name__)
+@pytest.mark.parametrize("kind", KINDS, ids=str)
+def test_every_way_agrees_with_the_download(dialect_place, kind, rule):
+    with contextlib.ExitStack() as cleanup:
+        r, admin = Rivals(dialect_place, kind, cleanup), dialect_place.admin
+        paths = {r.served: r.path_of(r.second, r.served), r.rival: r.path_of(r.first, r.rival)}
+        expected = rule(r)
+        data = expected if isinstance(expected, bytes) else None
+        path = paths[data or r.served]
+
+        # The stored state is read first, because a download can change it.
+        got = console(admin, r.repo, path)
+        assert got.body == data if data else got.status == expected, got
+        builds = {build for build, at in paths.items() if at == path}
+        assert exported(dialect_place, r.repo, builds) == ({data} if data else set())
+
+        shown = r.served if expected == 403 else data  # Listings also show what the policy refuses.
+        ways = [listed_by_console, listed_by_nexus, listed_by_artifactory]
+        if r.repo != r.second:  # A proxy describes all of its cache, so that people can clean it.
+            ways += [described_by_console, described_by_artifactory]
+        for way in ways:
+            assert way(admin, r.repo, path) == ([sha256(shown)] if shown else []), way.__name__
+
+        responses = [artifactory(admin, r.repo, path), nexus(admin, r.repo, path)]
+        if kind.name == "php":  # Its driver needs an index that lists the version. A lock file has the path.
+            responses.append(admin.repo("GET", f"/{r.repo}/{path}"))
+        else:
+            responses.append(r.download(r.repo))
+        for got in responses:
+            assert got.body == data if data else got.status == expected, got
+    dialect_place.watch.check()
