@@ -88,13 +88,16 @@ struct policy_view *policy_view_load(struct meta_reader *r, const struct repo *r
 bool policy_has_cooldown(struct registry *r, const struct repo *repo, const char *package);
 void policy_view_release(struct policy_view *v); /* NULL is fine */
 uint64_t policy_view_stamp(const struct policy_view *v);
-bool policy_view_idle(const struct policy_view *v); /* everything is allowed */
+bool policy_view_is_current(const struct policy_view *v); /* Nothing that it was read from has changed. */
+bool policy_view_idle(const struct policy_view *v);       /* everything is allowed */
 /* When the next exemption, release or waiver ends. 0: never. */
 int64_t policy_view_until(const struct policy_view *v, int64_t now_ms);
 /* Any thread notes a new version without a date, whose age counts from now on. The worker's
  * policy_view_flush stores the notes. */
 void policy_view_note(const struct policy_view *v, const char *version);
 void policy_view_flush(struct worker *w, const struct policy_view *v);
+struct policy_unseen *policy_unseen_new(void);
+void policy_unseen_free(struct policy_unseen *u); /* NULL is fine */
 /* For the sandbox: gives a helper a copy of the view, and brings the notes about that copy back. */
 void policy_view_parcel(struct parcel *p, const struct policy_view **v);
 void policy_notes_parcel(struct parcel *p, const struct policy_view *v);
