@@ -62,6 +62,12 @@ static void probe(void)
         check(syscall(calls[i], 0L, 0L, 0L, 0L, 0L) < 0 && errno == ENOSYS);
 }
 
+/* The server takes this for a lack of resources, and does not blame the input. */
+static void starve(void)
+{
+    _exit(EXIT_NOT_CONFINED);
+}
+
 static void garble(void)
 {
     check(write(STDIN_FILENO, "not a parcel", 12) == 12);
@@ -74,6 +80,7 @@ static const struct {
     { "-segfault", segfault },  { "-abort", abort },    { "-loop", loop },
     { "-allocate", allocate },  { "-open", file_open }, { "-socket", socket_make },
     { "-exec", program_start }, { "-garble", garble },  { "-probe", probe },
+    { "-starve", starve },
 };
 
 unsigned fault_choose(const struct sandbox_job *job, const char *repo)

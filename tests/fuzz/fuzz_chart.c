@@ -10,7 +10,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 /* Each line that is written is found. */
-static void places_found(const json_t *index)
+static void places_found(json_t *index)
 {
     struct helm_place place;
     struct arena a;
@@ -55,8 +55,8 @@ static void index_again(const char *data, size_t size)
     check(!helm_index_write(index, &b));
     check(!helm_index_read(b.data, b.length, &again, NULL));
     check(json_equal(index, again));
-    places_found(index);
     entries_read(index);
+    places_found(index);
     buf_free(&b);
     json_decref(again);
     json_decref(index);

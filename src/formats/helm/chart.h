@@ -59,7 +59,8 @@ struct helm_place {
 /* merge.c: appends the line for one entry of an index. */
 void helm_line_write(struct arena *a, const char *name, const json_t *theirs, struct buf *ret);
 /* Writes a sorted text, in which helm_places_find finds a chart without reading all of it. */
-enum err helm_places_write(const json_t *index, struct arena *a, struct buf *ret);
+/* Frees the entries as it goes, so that the files of an index need no more memory than the index itself. */
+enum err helm_places_write(json_t *index, struct arena *a, struct buf *ret);
 /* Strings are in the arena. False: no such chart. */
 bool helm_places_find(const char *data, size_t size, struct arena *a, const char *name, const char *version,
                       struct helm_place *ret);

@@ -57,7 +57,7 @@ static const char *line_of(struct arena *a, const char *name, const json_t *entr
     return text;
 }
 
-enum err helm_places_write(const json_t *index, struct arena *a, struct buf *ret)
+enum err helm_places_write(json_t *index, struct arena *a, struct buf *ret)
 {
     json_t *entries = json_object_get(index, "entries"), *list, *entry;
     size_t count = 0, most = 0, i;
@@ -71,6 +71,8 @@ enum err helm_places_write(const json_t *index, struct arena *a, struct buf *ret
         json_array_foreach (list, i, entry) {
             lines[count] = (struct line){ line_of(a, name, entry), count };
             count += lines[count].text != NULL;
+            if (list->refcount == 1) /* A YAML alias can give a list to several charts. */
+                json_array_set_new(list, i, json_null());
         }
     if (count)
         qsort(lines, count, sizeof *lines, by_key);

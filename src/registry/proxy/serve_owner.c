@@ -134,6 +134,13 @@ static enum progress stored_index_read(struct serve *s, const struct repo *proxy
     return serve_question_ask(s, proxy, &want, done);
 }
 
+/* The node has the index, but cannot read it now, for example for lack of memory. The group's index may list
+ * this member's file, so no other member may supply the version until the node can tell. */
+static bool is_our_failure(enum err e)
+{
+    return e == ERR_UNAVAILABLE;
+}
+
 static void on_version_list_read(enum err e, const struct why *why, const struct file_facts *facts,
                                  void *question)
 {
@@ -141,7 +148,7 @@ static void on_version_list_read(enum err e, const struct why *why, const struct
 
     if (!s)
         return;
-    (void)evidence_note(s, e == OK ? EVIDENCE_HAS_VERSION : EVIDENCE_NONE);
+    (void)evidence_note(s, e == OK || is_our_failure(e) ? EVIDENCE_HAS_VERSION : EVIDENCE_NONE);
     serve_resume(s);
 }
 
@@ -221,7 +228,12 @@ static void on_index_read(enum err e, const struct why *why, const struct file_f
 {
     struct serve *s = serve_question_end(question);
 
-    if (s && evidence_by_index(s, e, listed) == PROGRESS_NOTED)
+    if (!s)
+        return;
+    enum progress progress = is_our_failure(e) && !listed->digests.kinds
+                                 ? evidence_note(s, EVIDENCE_HAS_VERSION)
+                                 : evidence_by_index(s, e, listed);
+    if (progress == PROGRESS_NOTED)
         serve_resume(s);
 }
 

@@ -11,6 +11,7 @@ import pytest
 
 from helm_kit import chart
 from pantera import Node, binary, figure_of, process_file, process_stat, wait_until
+from proxies import put_proxy
 from upstream import Upstream
 
 SECRET = "a-secret-of-the-environment"
@@ -78,6 +79,21 @@ def test_a_helper_survives_the_calls_that_libraries_only_try(admin):
     jobs = figure_of(admin, JOBS)
     assert publish(admin, "charts-probe").status == 201
     assert figure_of(admin, JOBS) > jobs
+
+
+def test_no_other_member_stands_in_while_the_node_cannot_read_an_index(make_node):
+    admin, upstream = make_node(env={"PANTERA_FAULTS": "sandbox.compose=EIO:1+"}).admin(), Upstream()
+    members, index = ["first-starve", "second"], b"entries: {lib: [{version: 1.0.0, urls: [lib.tgz]}]}"
+    try:
+        for member in members:
+            upstream.add(f"{member}/index.yaml", index)
+            upstream.add(f"{member}/lib.tgz", chart("lib", "1.0.0", f"description: {member}\n"))
+            put_proxy(admin, member, f"{upstream.url}/{member}", type="helm-proxy")
+        admin.must("PUT", "/repositories/all", {"repo": {"type": "helm-group", "members": members}})
+        admin.get("/second/charts/lib-1.0.0.tgz")
+        admin.get("/all/charts/lib-1.0.0.tgz", 503)
+    finally:
+        upstream.close()
 
 
 def test_an_index_that_ends_its_helper_is_a_bad_gateway(admin):
