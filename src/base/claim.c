@@ -239,6 +239,14 @@ void claim_end(void)
     own.size = 0;
 }
 
+void claim_requeue(void)
+{
+    if (own.lane == LANE_NONE)
+        return;
+    claim_end();
+    claim_begin(LANE_LARGE, claim_large_most());
+}
+
 /* --- loads --- */
 
 /* A second buffer exists while a document's tail is merged, and when the caller copies the text. */

@@ -9,6 +9,7 @@
 
 #include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/resources.h"
 #include "src/sandbox/internal.h"
 
 #define TICK_BYTES MIB(4) /* about what a parser allocates between two ticks */
@@ -139,6 +140,8 @@ void helper_main(bool large, uint64_t memory_bytes)
 {
     struct arena a;
 
+    if (memory_bytes) /* half of the node's memory; the budgets follow it */
+        resources_set((struct resources){ .cores = 1, .memory_bytes = 2 * memory_bytes });
     memory_open();
     inherited_bytes = memory_resident();
     if (!ticks_start() || !confine(large, memory_bytes))

@@ -15,7 +15,7 @@ from format_examples.helm import helm_upload
 from format_examples.pypi import pypi_upload
 from npm_kit import document, tgz
 from oci import OCI_MANIFEST
-from pantera import Node
+from pantera import Node, Patient
 
 SMALL_NODE = {"PANTERA_MEMORY": "128MiB"}
 JSON = {"Content-Type": "application/json"}
@@ -64,7 +64,8 @@ class FullIndex:
         repository_create(self.admin, self.repo, kind.name)
 
     def connect(self, node):
-        self.node, self.admin = node, node.admin(timeout=120)
+        # A full index can need so much memory that a request gets 503 while a background job reads it too.
+        self.node, self.admin = node, Patient(node, timeout=120).login()
         self.deletions = Deletions(self.admin, self.repo)
 
     def upload(self):

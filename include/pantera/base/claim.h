@@ -36,6 +36,8 @@ size_t claim_large_most(void); /* the most that one input may need */
 void claim_await_share(enum memory_share share);
 void claim_begin(enum claim_lane lane, size_t estimate);
 void claim_end(void);
+/* For a second try after claim_cover has failed. The jobs that wait go first, and free their inputs. */
+void claim_requeue(void);
 /* Leaves the memory promised when the claim ends. Returns the bytes for memory_withdraw. */
 size_t claim_pass_on(void);
 /* SIZE_MAX if the thread has no claim. */
@@ -45,8 +47,9 @@ size_t claim_size(void);
 bool claim_cover(size_t needed, size_t in_server);
 
 /* A file that is read into memory usually waits there for a job. So unless memory is plentiful, files take
- * turns with the large jobs, instead of filling the memory that those need. The first function never blocks; call the second
- * in WORK_LOADS. After either has succeeded, the memory is promised until claim_end_load, on any thread. */
+ * turns with the large jobs, instead of filling the memory that those need. The first function never blocks;
+ * call the second in WORK_LOADS. After either has succeeded, the memory is promised until claim_end_load,
+ * which any thread may call. */
 MUST_USE bool claim_try_load(size_t file_bytes);
 MUST_USE enum err claim_await_load(size_t file_bytes, struct why *why);
 void claim_end_load(size_t file_bytes);

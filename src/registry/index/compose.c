@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "pantera/base/claim.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
@@ -142,6 +143,10 @@ static void compose_run(struct work *work)
     m->err = owners_load_catalog(m->request.owners, cluster_data_dir(m->worker->cluster), &m->arena, &m->why);
     if (!m->err)
         m->err = compose_these(m, m->parts, m->count);
+    if (m->err == ERR_UNAVAILABLE) { /* usually for lack of memory */
+        claim_requeue();
+        m->err = compose_these(m, m->parts, m->count);
+    }
     if (m->err == ERR_UPSTREAM && m->may_omit && m->count > 1)
         m->err = compose_readable(m);
     if (!m->err)

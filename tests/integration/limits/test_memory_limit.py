@@ -20,7 +20,7 @@ from format_examples.cost import MIB, empty_objects
 from format_examples.helm import helm_upload
 from format_examples.npm import npm_upload
 from large_indexes import helm_index
-from pantera import Client, figure_of
+from pantera import Patient, figure_of
 from sboms import cyclonedx
 from upstream import Upstream
 
@@ -127,7 +127,10 @@ class Site:
         return [("file", self.send("files", "PUT", f"/r/{n}", data), [201]) for n in range(16)]
 
     def sign_ins(self):
-        return [("sign-in", lambda: Client(self.node, timeout=600).login().api("GET", "/repositories"), [200])] * 8
+        def sign_in():
+            return Patient(self.node, timeout=600).login().api("GET", "/repositories")
+
+        return [("sign-in", sign_in, [200])] * 8
 
 
 def outcome(request):

@@ -58,7 +58,8 @@ def test_an_upload_without_memory_and_disk_is_told_to_return(make_node, s3, s3_p
     admin = make_node({"memory": "128MiB", "storage": s3.storage(s3_prefix), "cache": cache}).admin()
     admin.put_repo("files")
     first = PausedUpload(admin, "/files/first", bytes(8 * MIB), MIB)
-    wait_until("the first upload has the memory", lambda: figure_of(admin, RESERVED))
+    filling = RESERVED + '{share="parts_filling"'
+    wait_until("the first upload has the memory", lambda: figure_of(admin, filling))
     refused = admin.repo("PUT", "/files/second", bytes(200_000))
     assert refused.status == 503 and refused.headers["retry-after"]
     first.connection.close()

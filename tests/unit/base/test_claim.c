@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "pantera/base/budget.h"
+#include "pantera/base/buf.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/resources.h"
@@ -120,13 +121,15 @@ static void a_page_of_usual_size_does_not_wait_for_a_large_job(void **state)
 /* About 20 MiB when it is parsed. */
 static json_t *dense_read(void)
 {
-    static char text[300000];
+    struct buf text;
 
-    for (size_t i = 0; i < sizeof text; i += 3)
-        memcpy(text + i, ",{}", 3);
-    text[0] = '[';
-    memcpy(text + sizeof text - 3, "  ]", 3);
-    return json_read(text, sizeof text, 0, NULL);
+    buf_init(&text, MIB(1));
+    for (unsigned i = 0; i < 100000; i++)
+        (void)buf_puts(&text, i ? ",{}" : "[{}");
+    assert_int_equal(buf_puts(&text, "]"), OK);
+    json_t *value = json_read(text.data, text.length, 0, NULL);
+    buf_free(&text);
+    return value;
 }
 
 static void a_full_node_rejects_a_body_but_reads_what_it_has_stored(void **state)
