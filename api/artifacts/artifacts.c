@@ -193,7 +193,10 @@ static void holder_describe(struct http_request *req, const struct repo *repo, s
 
     if (!wants_details && repository_kind(repo) != REPO_GROUP)
         return;
-    int64_t holder = stored_path_holder(offers, reader, &req->arena, path);
+    struct arena scratch;
+    arena_init(&scratch);
+    int64_t holder = stored_path_holder(offers, reader, &scratch, path);
+    arena_release(&scratch);
     if (!holder || artifact_get(reader, &req->arena, holder, path, &row) != OK)
         return;
     const struct artifact_label label = { path, row.name, row.version, row.hidden };
@@ -278,9 +281,11 @@ void artifacts_tree(struct http_request *req)
     bool lists_parts = parts && strcmp(parts, "true") == 0 && *type_versions(repo->type); /* of images */
     struct offers *offers = offers_new(a, repo->name);
     items = json_array();
+    meta_reader_share(worker_of(req)->reader, true); /* one transaction for all the files */
     for (unsigned i = 0; i < count; i++)
         if (!entries[i].hidden || lists_parts || repo->settings->build_cache)
             json_array_append_new(items, tree_item(req, repo, offers, folder, &entries[i]));
+    meta_reader_share(worker_of(req)->reader, false);
     if (more) {
         const struct registry_entry *last = &entries[count - 1];
         marker = arena_printf(a, "%s%s", last->name, last->directory ? "/" : "");

@@ -106,12 +106,11 @@ static void unwritten_owner_note(struct cache_key key, int64_t member_id)
 }
 
 /* members->count: no member has a row. */
-static unsigned release_owner_position(struct registry *r, int64_t group_id, const struct members *members,
+static unsigned release_owner_position(struct meta_reader *r, int64_t group_id, const struct members *members,
                                        const struct owned_release *release)
 {
     for (unsigned i = 0; i < members->count; i++)
-        if (members->list[i].proxy &&
-            member_owns_release(r->worker->reader, group_id, members->list[i].id, release))
+        if (members->list[i].proxy && member_owns_release(r, group_id, members->list[i].id, release))
             return i;
     return members->count;
 }
@@ -120,10 +119,19 @@ struct version_owner owner_of_release(struct registry *r, struct arena *a, const
                                       const struct members *members, const struct served_file *file)
 {
     const struct owned_release release = release_of(a, group, file);
-    unsigned position = release_owner_position(r, group->id, members, &release);
+    unsigned position = release_owner_position(r->worker->reader, group->id, members, &release);
 
     if (position == members->count)
         position = members_position(members, unwritten_owner_get(unwritten_key(a, group->id, &release)));
+    return (struct version_owner){ .is_known = position < members->count, .position = position };
+}
+
+struct version_owner owner_of_stored_release(struct meta_reader *r, struct arena *a, const struct repo *group,
+                                             const struct members *members, const struct served_file *file)
+{
+    const struct owned_release release = release_of(a, group, file);
+    unsigned position = release_owner_position(r, group->id, members, &release);
+
     return (struct version_owner){ .is_known = position < members->count, .position = position };
 }
 
@@ -137,7 +145,7 @@ const struct repo *owner_of_version(struct registry *r, struct arena *a, const s
         return NULL;
     members_of(r, a, repo, package, NULL, &members);
     const struct owned_release release = release_of(a, repo, &any_file);
-    unsigned position = release_owner_position(r, repo->id, &members, &release);
+    unsigned position = release_owner_position(r->worker->reader, repo->id, &members, &release);
     return position < members.count ? member_repo(r, &members.list[position]) : NULL;
 }
 

@@ -15,6 +15,9 @@ struct version_owner owner_of_path(struct registry *r, const struct repo *group,
 /* By the other files of the same version, or of the same build. The result has no digests. */
 struct version_owner owner_of_release(struct registry *r, struct arena *a, const struct repo *group,
                                       const struct members *members, const struct served_file *file);
+/* The same by the rows alone, for any thread. */
+struct version_owner owner_of_stored_release(struct meta_reader *r, struct arena *a, const struct repo *group,
+                                             const struct members *members, const struct served_file *file);
 
 /* Moves the earlier proxies behind a known owner, and updates its position. */
 void owner_move_first(struct members *members, struct version_owner *owner);

@@ -12,8 +12,10 @@ import pytest
 from drivers import FORMATS, sha256
 from pantera import Node, wait_until
 from places import Place
+from proxies import put_proxy
 from relays import Relay, days_ago
 from stand_ins import BOTH
+from upstream import Upstream
 
 VERSION = "1.0.0"
 # Images are read and exported through their own protocol. A conda group records no owners.
@@ -243,3 +245,34 @@ def test_every_way_agrees_with_the_download(dialect_place, kind, rule):
         for got in responses:
             assert got.body == data if data else got.status == expected, got
     dialect_place.watch.check()
+
+
+def test_a_file_without_a_record_follows_its_version(make_node):
+    admin, jar = make_node().admin(), "org/example/lib/1.0/lib-1.0.jar"
+    with contextlib.closing(Upstream()) as upstream:
+        for member in ("first", "second"):
+            put_proxy(admin, member, f"{upstream.url}/{member}", type="maven-proxy")
+        group = {"type": "maven-group", "members": ["first", "second"]}
+        admin.must("PUT", "/repositories/all", {"repo": group})
+        upstream.files = {f"second/{jar}": b"served", f"second/{jar}.asc": b"its signature"}
+        assert admin.get(f"/all/{jar}.asc") and admin.get(f"/all/{jar}")
+        admin.must("DELETE", "/repositories/first/cache")
+        others = [f"{jar}.asc", jar.replace(".jar", "-sources.jar")]
+        for path in others:
+            upstream.files[f"first/{path}"] = b"of another build"
+            admin.get(f"/first/{path}")
+        wait_until("the owner is recorded", lambda: console(admin, "all", others[0]).body == b"its signature")
+        assert console(admin, "all", others[1]).status == 404
+
+
+def test_a_query_is_no_part_of_a_name(make_node):
+    admin = make_node().admin()
+    with contextlib.closing(Upstream()) as upstream:
+        upstream.add("tools/a.bin?arch=arm", b"tool")
+        put_proxy(admin, "site", upstream.url, only_upstream=["tools"])
+        admin.get("/site/tools/a.bin?arch=arm")
+        (file,) = wait_until("the copy is stored", lambda: list(tree(admin, "site")))
+        assert console(admin, "site", file["path"]).body == b"tool"
+        denied = {"only_upstream": None, "deny_upstream": ["tools"]}
+        admin.must("PATCH", "/repositories/site", {"repo": denied})
+        assert console(admin, "site", file["path"]).status == 404

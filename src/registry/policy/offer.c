@@ -17,6 +17,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/base/query_path.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/artifacts/manifest.h"
@@ -170,19 +171,23 @@ static bool name_is_ours(struct offers *o, struct meta_reader *r, const char *pa
     return rule == NAME_OURS;
 }
 
+/* The name of a generic file. A file at the top is its own name. */
+static const char *folder_of(struct arena *a, const char *stored_path)
+{
+    const char *path = file_path_without_query(a, stored_path), *slash = strrchr(path, '/');
+
+    return slash ? arena_strndup(a, path, (size_t)(slash - path)) : path;
+}
+
 bool offers_name(struct offers *o, struct meta_reader *r, int64_t member_id,
                  const struct artifact_label *file)
 {
     const struct group_member *member = offers_member(o, r, member_id);
-    const char *package = file->path, *slash = strrchr(file->path, '/');
 
     arena_reset(&o->scratch);
     if (!member || !member->is_third_party)
         return member != NULL;
-    if (!is_generic(o))
-        package = file_subject(o, file).name;
-    else if (slash)
-        package = arena_strndup(&o->scratch, package, (size_t)(slash - package));
+    const char *package = is_generic(o) ? folder_of(&o->scratch, file->path) : file_subject(o, file).name;
     const struct offering_member *proxy = member_load(o, r, member);
     const char *key = package_key(&o->scratch, o->repo.type, package);
     if (!proxy || group_name_rule(&proxy->names, key) == NAME_OURS ||

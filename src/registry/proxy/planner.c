@@ -18,8 +18,8 @@
  * A proxy that supplies no file has the version if there is *evidence*, such as an entry in its stored index
  * or another file of the version. Without evidence, the next member is free to answer.
  *
- * The *recorded owner* is the proxy from which the group has served the file before. It comes before the
- * other proxies. A hosted repository or a proxy on its own is a group with one member.
+ * The *recorded owner* is the proxy from which the group has served the file before. The driver has already
+ * moved it ahead of the other proxies. A hosted repository or a proxy on its own is a group with one member.
  *
  * Start with download_plan at the end, and then read plan_turn. */
 #include "src/registry/proxy/planner.h"

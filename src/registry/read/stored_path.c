@@ -60,28 +60,21 @@ static void members_choose(struct path_search *s, const struct artifact_row *row
             s->members.list[s->members.count++] = group->members[i];
 }
 
-static struct version_owner owner_read(const struct path_search *s, const char *path)
-{
-    const struct file_owner row = file_owner_get(s->reader, offers_repo(s->offers, s->reader)->id, path);
-    unsigned position = members_position(&s->members, row.member_id);
-
-    return (struct version_owner){ position < s->members.count, position, row.digests };
-}
-
-/* A signature or a checksum has no record of its own. It comes from the owner of the described file. */
+/* A file without a record of its own, such as a signature or the jar of a served POM, belongs to the proxy
+ * from which the group has served the other files of its version. */
 static struct version_owner owner_recall(const struct path_search *s)
 {
-    struct version_owner owner = owner_read(s, s->wanted.path);
+    const struct repo *group = offers_repo(s->offers, s->reader);
+    const struct file_owner row = file_owner_get(s->reader, group->id, s->wanted.path);
+    unsigned position = members_position(&s->members, row.member_id);
 
-    if (owner.is_known)
-        return owner;
-    const char *type = offers_repo(s->offers, s->reader)->type;
-    const char *described = file_identify(s->arena, type, s->wanted.path).belongs_to;
-    if (described) {
-        owner = owner_read(s, described);
-        owner.digests.kinds = 0;
-    }
-    return owner;
+    if (position < s->members.count)
+        return (struct version_owner){ true, position, row.digests };
+    const struct file_identity identity = file_identify(s->arena, group->type, s->wanted.path);
+    const struct served_file file = { s->wanted.path, identity.package, identity.version };
+    if (!file.package || !file.version || identity.kind == FILE_CHANGING)
+        return (struct version_owner){ .is_known = false };
+    return owner_of_stored_release(s->reader, s->arena, group, &s->members, &file);
 }
 
 /* --- steps --- */
