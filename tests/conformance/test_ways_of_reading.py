@@ -205,10 +205,11 @@ def described_by_artifactory(admin, repo, path):
     return [got.json()["checksums"]["sha256"]] if got.status == 200 else []
 
 
-def exported(place, repo, builds):
+def exported(place, repo, builds, port=None):
     """The builds that an export has, as files or inside the documents that publish them."""
     with tempfile.TemporaryDirectory(dir=place.folder) as folder:
-        place.cli("export", repo, folder + "/export", "--repo-url", f"http://127.0.0.1:{place.nodes[0].port}")
+        url = f"http://127.0.0.1:{port or place.nodes[0].port}"
+        place.cli("export", repo, folder + "/export", "--repo-url", url)
         written = b"".join(file.read_bytes() for file in pathlib.Path(folder).rglob("*") if file.is_file())
     return {build for build in builds if build in written or base64.b64encode(build) in written}
 
@@ -276,3 +277,9 @@ def test_a_query_is_no_part_of_a_name(make_node):
         denied = {"only_upstream": None, "deny_upstream": ["tools"]}
         admin.must("PATCH", "/repositories/site", {"repo": denied})
         assert console(admin, "site", file["path"]).status == 404
+
+
+def test_an_export_does_not_take_a_wrong_address_for_a_takedown(dialect_place):
+    with contextlib.ExitStack() as cleanup:
+        r = Rivals(dialect_place, next(kind for kind in KINDS if kind.name == "npm"), cleanup)
+        assert exported(dialect_place, r.second, {r.served}, dialect_place.nodes[0].api_port) == {r.served}

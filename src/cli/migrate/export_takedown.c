@@ -69,6 +69,14 @@ static const struct complete_index *index_of(const struct format *format, const 
     return NULL;
 }
 
+/* The address can be a guess, and any other server also answers 404. */
+static bool is_repository_port(struct export_run *x)
+{
+    const char *url = arena_printf(&x->arena, "%s/.ready", import_repo_url(x->m.cli));
+
+    return ask(x->m.cli, &x->arena, (struct question){ .url = url, .ours = true }).status == 200;
+}
+
 /* Returns a new set of the file names in the package's index, or JSON's null if that cannot be read. */
 static json_t *names_read(struct export_run *x, const struct complete_index *index, const char *package)
 {
@@ -83,7 +91,7 @@ static json_t *names_read(struct export_run *x, const struct complete_index *ind
         json_object_set_new(x->stale_indexes, package, json_true());
     if (r.status == 200)
         index->names(a, package, &r, names);
-    if (json_object_size(names) || r.status == 404)
+    if (json_object_size(names) || (r.status == 404 && is_repository_port(x)))
         return names;
     json_decref(names);
     return json_null();
