@@ -31,7 +31,7 @@ CLIENTS, ATTEMPTS = 64, 900
 DENSE_IN_CI = ("helm", "npm", "pub")  # each takes half of the node for a second
 
 
-class Site:
+class Workload:
     """Each method prepares one kind of work, and returns its requests as (label, send, good statuses)."""
 
     def __init__(self, node, mebibytes):
@@ -157,12 +157,12 @@ def peak_mib(group, ended):
 def test_nothing_is_killed(make_node, s3, s3_prefix, mebibytes):
     group, ended = MemoryGroup(mebibytes), threading.Event()
     node = group.start(make_node({"storage": s3.storage(s3_prefix), "memory": "4GiB"}, start=False))
-    site = Site(node, mebibytes)
+    load = Workload(node, mebibytes)
     try:
-        assert figure_of(site.admin, "pantera_memory_limit_bytes") == mebibytes * MIB  # despite the setting
-        work = [request for kind in drivers.FORMATS for request in site.one_format(kind)]
-        work += site.large_charts() + site.long_texts() + site.audits() + site.scan_reports()
-        work += site.dense_bodies() + site.large_files() + site.sign_ins()
+        assert figure_of(load.admin, "pantera_memory_limit_bytes") == mebibytes * MIB  # despite the setting
+        work = [request for kind in drivers.FORMATS for request in load.one_format(kind)]
+        work += load.large_charts() + load.long_texts() + load.audits() + load.scan_reports()
+        work += load.dense_bodies() + load.large_files() + load.sign_ins()
         random.Random(mebibytes).shuffle(work)
         with ThreadPoolExecutor(CLIENTS + 1) as clients:
             peak = clients.submit(peak_mib, group, ended)
@@ -171,11 +171,11 @@ def test_nothing_is_killed(make_node, s3, s3_prefix, mebibytes):
             finally:
                 ended.set()
                 assert group.kills() == 0
-        refusals = figure_of(site.admin, "pantera_memory_refusals_total")
+        refusals = figure_of(load.admin, "pantera_memory_refusals_total")
         print(f"{len(work)} requests, {refusals:.0f} refusals, at most {peak.result()} MiB")
         assert not failures, "\n".join(map(str, failures))
     finally:
-        for upstream in site.upstreams:
+        for upstream in load.upstreams:
             upstream.close()
         node.stop()
         group.remove()
