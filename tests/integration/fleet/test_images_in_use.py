@@ -199,12 +199,19 @@ def test_an_outdated_inventory_pauses_retention(make_node):
     site.configure("prod", retention=KEEP_ONE)
     site.agent.report(workload("web", "host.example/prod/app:1"))
 
+    def pause():
+        return site.client.must("GET", "/agents")["retention_paused"] or ""
+
     def blind():
         site.agent.heartbeat(error="pods is\nforbidden")
-        return site.client.must("GET", "/agents")["retention_paused"]
+        return "'eu' cannot read its workloads: pods is forbidden" in pause()
 
-    assert "'eu' cannot read its workloads: pods is forbidden" in wait_until("the pause", blind, pause=0.1)
-    wait_until("the event", lambda: "eu" in [data["name"] for _, data in events_of(site.client, "agent_off")])
+    def events():
+        return [kind for kind, data in events_of(site.client, "agent_") if data["name"] == "eu"]
+
+    # On a busy machine, the agent can also go offline between any two steps.
+    wait_until("the pause", blind, pause=0.1)
+    wait_until("the event", lambda: "is offline" in pause() and events()[-1:] == ["agent_offline"])
     assert "agent 'eu' is offline" in site.run_retention()["paused"]
     assert site.tags("prod/app") == ["1", "2", "3"] and not site.preview()["items"]
     assert "agent 'eu' is offline" in site.preview()["warnings"][0]
@@ -215,10 +222,9 @@ def test_an_outdated_inventory_pauses_retention(make_node):
     assert [item["workload"] for item in answer["running"]["items"]] == ["web"]
     assert any("'eu' is offline" in gap["message"] for gap in answer["unchecked"] if gap["kind"] == "agents")
 
+    before = len(events())
     site.agent.heartbeat(inventoryHash="another")
-    assert site.client.must("GET", "/agents")["retention_paused"]
-    assert [kind for kind, data in events_of(site.client, "agent_") if data["name"] == "eu"][-2:] == [
-        "agent_offline", "agent_online"]
+    assert pause() and events()[before] == "agent_online"
     site.client.must("DELETE", "/agents/eu")
     assert "paused" not in site.run_retention() and site.tags("prod/app") == ["3"]
     wait_until("the sweep", lambda: not site.select("SELECT 1 FROM workload_image"))
