@@ -18,7 +18,7 @@ static void places_found(json_t *index)
 
     arena_init(&a);
     buf_init(&b, 64 << 20);
-    check(!helm_places_write(index, &a, &b));
+    check(!helm_places_write(index, &a, NULL, &b));
     for (const char *at = b.data; at && *at; at = strchr(at, '\n') + 1) {
         size_t name = strcspn(at, " "), key = strcspn(at, "\t");
         check(helm_places_find(b.data, b.length, &a, arena_strndup(&a, at, name),

@@ -11,6 +11,7 @@
 
 #include "pantera/base/arena.h"
 #include "pantera/base/buf.h"
+#include "pantera/base/spool.h"
 
 /* Reads the fields of Chart.yaml that an index can have. BAD_REQUEST: not a Chart.yaml, or its name
  * or version is missing or invalid. */
@@ -60,7 +61,7 @@ struct helm_place {
 void helm_line_write(struct arena *a, const char *name, const json_t *theirs, struct buf *ret);
 /* Writes a sorted text, in which helm_places_find finds a chart without reading all of it. */
 /* Frees the entries as it goes, so that the files of an index need no more memory than the index itself. */
-enum err helm_places_write(json_t *index, struct arena *a, struct buf *ret);
+enum err helm_places_write(json_t *index, struct arena *a, struct spool *spool, struct buf *ret);
 /* Strings are in the arena. False: no such chart. */
 bool helm_places_find(const char *data, size_t size, struct arena *a, const char *name, const char *version,
                       struct helm_place *ret);

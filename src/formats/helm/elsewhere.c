@@ -84,7 +84,7 @@ static enum err places_compose(const struct document_request *q, const struct do
     enum err e = helm_index_read(sources[0].data, sources[0].size, &index, why);
 
     if (!e)
-        e = helm_places_write(index, q->arena, ret);
+        e = helm_places_write(index, q->arena, q->spool, ret);
     json_decref(index);
     return e;
 }
@@ -92,6 +92,7 @@ static enum err places_compose(const struct document_request *q, const struct do
 static const struct document_kind places_kind = {
     .name = "helm-places",
     .limit = HELM_UPSTREAM_INDEX_LIMIT,
+    .has_large_result = true,
     .compose = places_compose,
 };
 

@@ -57,7 +57,7 @@ static const char *line_of(struct arena *a, const char *name, const json_t *entr
     return text;
 }
 
-enum err helm_places_write(json_t *index, struct arena *a, struct buf *ret)
+enum err helm_places_write(json_t *index, struct arena *a, struct spool *spool, struct buf *ret)
 {
     json_t *entries = json_object_get(index, "entries"), *list, *entry;
     size_t count = 0, most = 0, i;
@@ -77,9 +77,11 @@ enum err helm_places_write(json_t *index, struct arena *a, struct buf *ret)
     if (count)
         qsort(lines, count, sizeof *lines, by_key);
     (void)buf_puts(ret, "");
-    for (i = 0; i < count; i++)
+    for (i = 0; i < count; i++) {
         if (!i || !same_key(lines[i - 1].text, lines[i].text))
             (void)buf_puts(ret, lines[i].text);
+        spool_drain(spool, ret);
+    }
     return buf_err(ret);
 }
 

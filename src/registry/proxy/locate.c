@@ -85,9 +85,11 @@ struct locating {
     const char *remote; /* source->remote */
     bool stale;         /* upstream does not answer and may have a newer index */
     bool stale_lacks, is_disputed;
-    bool index_lacks; /* a current index was read, and does not name the file */
-    bool is_patient;  /* nothing but upstream can answer for the file */
-    bool has_copy;    /* of the file */
+    bool index_lacks;        /* a current index was read, and does not name the file */
+    bool is_opened;          /* The node has the current document's bytes. */
+    bool has_failed_to_read; /* an opened document, for example for lack of memory */
+    bool is_patient;         /* nothing but upstream can answer for the file */
+    bool has_copy;           /* of the file */
     struct file_facts facts;
     enum package_presence presence; /* by the last document that knew */
     enum err err;                   /* of this document */
@@ -113,6 +115,8 @@ static void locating_end(struct locating *l, struct outcome o)
         if (l->want.index_optional && !l->want.named_by_index)
             o = outcome_of(OK, NULL);
     }
+    if (o.err && l->has_failed_to_read && l->want.stored_indexes_only)
+        o.err = ERR_UNAVAILABLE; /* ERR_UPSTREAM would mean that no index is stored. */
     l->facts.presence = l->presence;
     if (l->facts.entry)
         l->facts.scope = served_scope(&l->arena, &l->levels[0].list[l->levels[0].tried - 1]);
@@ -190,6 +194,7 @@ static void locate_failed(struct locating *l, struct outcome o)
 {
     if (l->trail.count > 1) /* An index has led here, so upstream knows the name. */
         o.denied_with = 0;
+    l->has_failed_to_read |= l->is_opened && o.err != ERR_NOT_FOUND;
     outcome_merge(&l->failure, o);
     locate_next(l);
 }
@@ -263,6 +268,7 @@ static void on_index_opened(struct source *s, void *arg)
     l->source = s;
     if (newer_form_open(l))
         return;
+    l->is_opened = s->outcome.err == OK;
     l->remote = arena_strdup_or_null(&l->arena, s->remote);
     l->trail.hashes[depth] = gen_artifact_hash(l->repo.id, s->path);
     l->trail.stamps[depth] = gen_get(GEN_ARTIFACT, l->trail.hashes[depth]);

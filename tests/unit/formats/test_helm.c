@@ -239,7 +239,7 @@ static void charts_are_found_by_places(void **state)
     (void)state;
     buf_init(&b, 1 << 20);
     assert_int_equal(helm_index_read(text, strlen(text), &index, NULL), OK);
-    assert_int_equal(helm_places_write(index, &arena, &b), OK);
+    assert_int_equal(helm_places_write(index, &arena, NULL, &b), OK);
     assert_true(helm_places_find(b.data, b.length, &arena, "b", "1.0.0", &p));
     assert_string_equal(p.url, "b.tgz");
     assert_int_equal(strlen(p.sha256), 64);
