@@ -23,6 +23,8 @@ const struct repo *artifacts_part(struct http_request *req, enum repo_action act
 const struct repo *artifacts_part_named(struct http_request *req, const char *name, enum repo_action action);
 /* The member from which a group serves the stored file at `path`; otherwise `repo` itself. */
 const struct repo *artifacts_holder(struct http_request *req, const struct repo *repo, const char *path);
+/* As format_clients.download_path, with its default. */
+const char *artifacts_download_path(struct arena *a, const struct repo *repo, const char *stored);
 /* As artifact_get, in the file's holder; a file beyond the request's reach is NOT_FOUND. */
 struct artifact_row;
 enum err artifacts_row(struct http_request *req, const struct repo *repo, const char *path,

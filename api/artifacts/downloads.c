@@ -8,6 +8,7 @@
 #include "api/internal.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
+#include "pantera/format/clients.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/packages/model.h"
 #include "pantera/registry/document.h"
@@ -43,23 +44,51 @@ static void send_allowed(struct http_request *req, const struct repo *holder, co
 
 /* Only an export gets the descriptors of blocked versions, which builds read too. Where a document lists the
  * versions, even an export does not, because the import of a descriptor would list its version. */
-static enum blocked_descriptors descriptors_for(const struct http_request *req, const struct repo *repo)
+static struct stored_path wanted_of(const struct http_request *req, const struct repo *repo, const char *path)
 {
     const char *purpose = http_header(req, "pantera-purpose");
+    struct stored_path wanted = { .path = path, .descriptors = DESCRIPTORS_REFUSED };
 
-    if (purpose && strcmp(purpose, "export") == 0 && !model_has_document(package_model(repo->type)))
-        return DESCRIPTORS_ALLOWED;
-    return DESCRIPTORS_REFUSED;
+    if (!purpose || strcmp(purpose, "export") != 0)
+        return wanted;
+    if (!model_has_document(package_model(repo->type)))
+        wanted.descriptors = DESCRIPTORS_ALLOWED;
+    wanted.takes_withdrawn = true;
+    return wanted;
+}
+
+const char *artifacts_download_path(struct arena *a, const struct repo *repo, const char *stored)
+{
+    const struct format_clients *clients = format_clients(repo->format);
+
+    return clients->download_path ? clients->download_path(a, stored) : stored;
+}
+
+/* `download`: a result of artifacts_download_path. */
+static void send_by_format(struct http_request *req, const struct repo *repo, const char *path,
+                           const char *download)
+{
+    const struct format *format = format_find(repo->format);
+    struct arena *a = &req->arena;
+
+    http_set_header(req, "Content-Disposition", disposition(a, path_file_name(path)));
+    req->query = ""; /* A download site would pass it on to its upstream. */
+    if (*download == '/')
+        format->handle_root(req, arena_printf(a, "/%s", format->root),
+                            arena_printf(a, "%s%s", repo->name, download));
+    else
+        format->handle(req, repo, download);
 }
 
 static void send_file(struct http_request *req, const struct repo *asked, const char *path)
 {
-    const struct stored_path wanted = { path, descriptors_for(req, asked) };
-    const struct repo *repo;
+    struct worker *w = worker_of(req);
+    struct path_holder holder;
     struct why why = { "" };
-    enum err e = stored_path_resolve(worker_of(req)->registry, &req->arena, asked, wanted, &repo, &why);
+    enum err e =
+        stored_path_resolve(w->registry, &req->arena, asked, wanted_of(req, asked, path), &holder, &why);
 
-    if (e == ERR_NOT_FOUND || !reach_has_stored(req->reach, worker_of(req), repo, path)) {
+    if (e == ERR_NOT_FOUND || !reach_has_stored(req->reach, w, holder.member, path)) {
         artifacts_missing(req, path);
         return;
     }
@@ -67,12 +96,15 @@ static void send_file(struct http_request *req, const struct repo *asked, const 
         reply_fail(req, e, &why);
         return;
     }
-    const struct format *format = format_find(repo->format);
+    const struct format *format = format_find(asked->format);
+    const char *download = holder.is_in_doubt ? artifacts_download_path(&req->arena, asked, path) : NULL;
     req->dates_can_go_back = repository_kind(asked) != REPO_LOCAL;
-    if (format->stored_judge)
-        format->stored_judge(req, asked, repo, path, send_allowed);
+    if (download)
+        send_by_format(req, asked, path, download);
+    else if (format->stored_judge)
+        format->stored_judge(req, asked, holder.member, path, send_allowed);
     else
-        send_allowed(req, repo, path);
+        send_allowed(req, holder.member, path);
 }
 
 void artifacts_download(struct http_request *req)

@@ -3,6 +3,7 @@
 listings and dialects must agree with the format's own download about the bytes and the verdict."""
 import base64
 import contextlib
+import json
 import pathlib
 import tempfile
 from urllib.parse import quote
@@ -10,6 +11,8 @@ from urllib.parse import quote
 import pytest
 
 from drivers import FORMATS, sha256
+from format_examples.helm import helm_upload
+from large_indexes import helm_index
 from pantera import Node, wait_until
 from places import Place
 from proxies import put_proxy
@@ -18,7 +21,7 @@ from stand_ins import BOTH
 from upstream import Upstream
 
 VERSION = "1.0.0"
-# Images are read and exported through their own protocol. A conda group records no owners.
+# A proxy's images have no visible files. A conda group records no owners.
 KINDS = [kind for kind in FORMATS if kind.merges_members and kind.name not in ("docker", "conda")]
 
 
@@ -28,6 +31,10 @@ def place_with_dialects(tmp_path_factory):
     node = Node(str(folder), config=BOTH).start()
     yield Place([node], folder)
     node.stop()
+
+
+def kind_named(name):
+    return next(kind for kind in FORMATS if kind.name == name)
 
 
 def tree(admin, repo, folder=""):
@@ -65,6 +72,12 @@ class Rivals:
         if self.kind.has_index:
             self.kind.index(self.admin, repo, self.package)
         return self.kind.download(self.admin, repo, self.package, VERSION)
+
+    def download_at(self, repo, path):
+        # The driver of php needs an index that lists the version. A lock file has the path.
+        if self.kind.name == "php":
+            return self.admin.repo("GET", f"/{repo}/{path}")
+        return self.download(repo)
 
     def fetch(self, repo):
         def attempt():  # A proxy reads an index again at most once a second for a file that it lacks.
@@ -169,6 +182,11 @@ def console(admin, repo, path):
     return admin.api("GET", f"/repositories/{repo}/artifact/download?path={quote(path)}")
 
 
+def by_token(admin, repo, path):
+    token = admin.must("POST", f"/repositories/{repo}/artifact/download-token?path={quote(path)}")["token"]
+    return admin.api("GET", f"/repositories/{repo}/artifact/download-direct?token={quote(token)}")
+
+
 def artifactory(admin, repo, path):
     return admin.repo("GET", f"/artifactory/{repo}/{quote(path)}")
 
@@ -239,13 +257,121 @@ def test_every_way_agrees_with_the_download(dialect_place, kind, rule):
             assert way(admin, r.repo, path) == ([sha256(shown)] if shown else []), way.__name__
 
         responses = [artifactory(admin, r.repo, path), nexus(admin, r.repo, path)]
-        if kind.name == "php":  # Its driver needs an index that lists the version. A lock file has the path.
-            responses.append(admin.repo("GET", f"/{r.repo}/{path}"))
-        else:
-            responses.append(r.download(r.repo))
+        responses.append(r.download_at(r.repo, path))
         for got in responses:
             assert got.body == data if data else got.status == expected, got
     dialect_place.watch.check()
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("kind", [*KINDS, kind_named("conda")], ids=str)
+def test_an_earlier_proxy_is_asked_before_a_later_copy_is_sent(dialect_place, kind):
+    place, admin = dialect_place, dialect_place.admin
+    with contextlib.ExitStack() as cleanup:
+        r = Rivals(place, kind, cleanup)
+        path = r.path_of(r.second, r.served)
+        has_one_path = path == r.path_of(r.first, r.rival)
+
+        def group_behind(origin, answer=None):
+            first = r.proxy(origin)
+            r.relays[first].every = answer or r.relays[first].relay
+            if kind.name == "deb":  # A proxy learns the names of suites from its clients.
+                kind.index(admin, first, r.package)
+            return place.group(kind, first, r.second)
+
+        empty = place.repository(kind)
+        for way in (console, by_token, artifactory, nexus):
+            got = way(admin, group_behind(r.origins[0]), path)
+            assert got.body == (r.rival if has_one_path else r.served), (way.__name__, got)
+            assert way(admin, group_behind(empty), path).body == r.served, way.__name__
+        assert "attachment" in console(admin, group_behind(empty), path).headers["Content-Disposition"]
+
+        during_outage = r.download_at(group_behind(empty, Relay.status(503)), path)
+        assert console(admin, group_behind(empty, Relay.status(503)), path).status == during_outage.status
+        offline = r.proxy(empty)
+        place.configure(offline, offline=True)
+        assert console(admin, place.group(kind, offline, r.second), path).body == r.served
+        if not has_one_path:
+            return
+        builds, group = {r.served, r.rival}, group_behind(r.origins[0])
+        with pytest.raises(AssertionError, match="run the export again"):  # It has listed the other digest.
+            exported(place, group, builds)
+        assert exported(place, group, builds) == {r.rival}
+        assert exported(place, group_behind(empty), builds) == {r.served}
+        if kind.name in ("file", "maven"):  # Other exports also need the group's indexes.
+            assert exported(place, place.group(kind, offline, r.second), builds) == {r.served}
+    place.watch.check()
+
+
+def test_an_earlier_proxy_is_asked_before_an_imported_tag_is_sent(dialect_place):
+    place, admin, kind = dialect_place, dialect_place.admin, kind_named("docker")
+    origin, imported = place.repository(kind), place.repository(kind, third_party=True)
+    image = kind.proxied(origin, "lib")
+    place.publish(kind, origin, "lib", "both", "upstream's")
+    for tag in ("both", "only"):
+        place.publish(kind, imported, image, tag, "imported")
+    with contextlib.closing(Relay(place)) as relay:
+        proxy = place.proxy_of(kind, [relay.remote(kind, origin)])
+        group = place.group(kind, proxy, imported)
+        place.configure(group, order="listed")
+        for tag, repo, name in (("both", origin, "lib"), ("only", imported, image)):
+            got = console(admin, group, f"{image}/_tags/{tag}")
+            assert got.body == kind.download(admin, repo, name, tag).body, got
+            assert got.body == kind.download(admin, group, image, tag).body
+
+
+def test_the_metadata_of_a_wheel_follows_its_owner(dialect_place):
+    place, admin, kind = dialect_place, dialect_place.admin, kind_named("pypi")
+    wheel = "lib-1.0-py3-none-any.whl"
+    url, stored = f"lib/1.0/{wheel}", f".pypi/metadata/lib/{wheel}"
+    with contextlib.closing(Upstream()) as upstream:
+
+        def proxy_with(summary):
+            metadata = f"Metadata-Version: 2.1\nName: lib\nVersion: 1.0\nSummary: {summary}\n".encode()
+            file = {"filename": wheel, "url": f"../../{wheel}", "core-metadata": {"sha256": sha256(metadata)},
+                    "hashes": {"sha256": sha256(summary.encode())}}
+            page = {"meta": {"api-version": "1.0"}, "name": "lib", "files": [file]}
+            upstream.files[f"{summary}/simple/lib/"] = json.dumps(page).encode()
+            upstream.files[f"{summary}/{wheel}.metadata"] = metadata
+            return place.proxy_of(kind, [{"url": f"{upstream.url}/{summary}/simple"}])
+
+        second = proxy_with("second")
+        assert b"second" in admin.repo("GET", f"/{second}/{url}.metadata").body
+        assert b"second" in console(admin, second, stored).body
+        got = console(admin, place.group(kind, proxy_with("first"), second), stored)
+        assert b"first" in got.body, got
+        got = console(admin, place.group(kind, place.proxy_of(kind, [{"url": upstream.url}]), second), stored)
+        assert b"second" in got.body, got
+
+
+@pytest.mark.parametrize("versions, fits", [(17000, True), (30000, False)])
+def test_a_large_index_does_not_change_the_owner(make_node, versions, fits):
+    admin, chart = make_node({"memory": "256MiB"}).admin(), "chart0-1.0.0.tgz"
+    builds = {"first": helm_upload("1.0.0", "")[2], "second": helm_upload("1.0.0", "home: rival\n")[2]}
+    with contextlib.closing(Upstream()) as upstream:
+        for member, count in (("first", versions), ("second", 1)):
+            listed = sha256(builds[member]).encode()
+            upstream.files[f"{member}/index.yaml"] = helm_index(count).replace(sha256(b"0").encode(), listed)
+            upstream.files[f"{member}/{chart}"] = builds[member]
+            put_proxy(admin, member, f"{upstream.url}/{member}", type="helm-proxy")
+        admin.must("PUT", "/repositories/all", {"repo": {"type": "helm-group", "members": list(builds)}})
+        assert admin.get(f"/second/charts/{chart}").body == builds["second"]
+        got = admin.repo("GET", f"/all/charts/{chart}")
+        assert got.body == builds["first"] if fits else got.status == 502, got
+
+
+def test_a_withdrawn_copy_is_neither_sent_nor_explained_as_served(make_node):
+    admin = make_node().admin()
+    with contextlib.closing(Upstream()) as upstream:
+        upstream.add("latest.txt", b"1.0")
+        put_proxy(admin, "site", upstream.url, expiring_paths=["*.txt"], cache={"metadata": {"ttl": "1s"}})
+        admin.must("PUT", "/repositories/all", {"repo": {"type": "file-group", "members": ["site"]}})
+        assert admin.get("/all/latest.txt").body == console(admin, "all", "latest.txt").body == b"1.0"
+        upstream.files.clear()
+        wait_until("the copy has expired", lambda: admin.repo("GET", "/all/latest.txt").status == 404)
+        for repo in ("all", "site"):
+            assert admin.must("GET", f"/explain?url=/{repo}/latest.txt")["status"] == 404
+            assert console(admin, repo, "latest.txt").status == 404
 
 
 def test_a_file_without_a_record_follows_its_version(make_node):
@@ -281,5 +407,5 @@ def test_a_query_is_no_part_of_a_name(make_node):
 
 def test_an_export_does_not_take_a_wrong_address_for_a_takedown(dialect_place):
     with contextlib.ExitStack() as cleanup:
-        r = Rivals(dialect_place, next(kind for kind in KINDS if kind.name == "npm"), cleanup)
+        r = Rivals(dialect_place, kind_named("npm"), cleanup)
         assert exported(dialect_place, r.second, {r.served}, dialect_place.nodes[0].api_port) == {r.served}

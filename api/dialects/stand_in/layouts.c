@@ -41,16 +41,19 @@ bool layout_has_folder(struct http_request *req, const struct repo *repo, const 
 
 static void stored_send(struct http_request *req, const struct repo *repo, const char *path)
 {
-    const struct stored_path wanted = { path, DESCRIPTORS_REFUSED };
-    const struct repo *holder;
+    const struct stored_path wanted = { .path = path, .descriptors = DESCRIPTORS_REFUSED };
+    struct path_holder holder;
     struct why why;
 
     if (!artifacts_part_named(req, repo->name, REPO_READ))
         return;
     enum err e = stored_path_resolve(worker_of(req)->registry, &req->arena, repo, wanted, &holder, &why);
-    if (e == ERR_FORBIDDEN && reach_has_stored(req->reach, worker_of(req), holder, path))
+    const char *download = holder.is_in_doubt ? artifacts_download_path(&req->arena, repo, path) : NULL;
+    if (download)
+        format_serve(req, format_find(repo->format), repo, download);
+    else if (e == ERR_FORBIDDEN && reach_has_stored(req->reach, worker_of(req), holder.member, path))
         reply_fail(req, e, &why);
-    else if (e == ERR_NOT_FOUND || !registry_get(req, holder, path, reply_fail))
+    else if (e == ERR_NOT_FOUND || !registry_get(req, holder.member, path, reply_fail))
         artifacts_missing(req, path);
 }
 

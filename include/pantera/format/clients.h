@@ -84,6 +84,10 @@ struct format_clients { /* static const; every member is optional, except `upstr
      * {repo} is the repository's name, {name} the package's, as index_name spells it. Default: "{name}". */
     const char *index_path;
     const char *(*index_name)(struct arena *a, const char *package);
+    /* Where clients download a stored file: a path in the repository or, with a slash before it,
+     * below /ROOT/REPOSITORY (format.root). It returns NULL if there is no such download. Default:
+     * the stored path. */
+    const char *(*download_path)(struct arena *a, const char *stored);
     /* Commands that install a file, one on each line. They work after the steps of setup.toml. Placeholders:
      * those of values.c, {file_url}, {repo}, {known_as}, and {package}, {group}, {name}, {version} of the
      * file's identity. {if_own} holds for a hosted file, {if_foreign} for others, {if_named} if name and

@@ -56,7 +56,10 @@ static const char *content_write(struct export_run *x, const struct exported *e,
     if (fflush(file) || ferror(file) || fseek(file, 0, SEEK_SET) || !file_sha256_read(file, hex))
         return "cannot write the file; is the disk full?";
     if (e->sha256 && strcmp(hex, e->sha256) != 0)
-        return "the download does not match the listed digest";
+        return x->is_cache
+                   ? "the download does not match the listed digest. If an upstream has just supplied "
+                     "another file, run the export again"
+                   : "the download does not match the listed digest";
     struct timespec time = { .tv_sec = e->time_ms / 1000, .tv_nsec = e->time_ms > 0 ? 0 : UTIME_NOW };
     return futimens(fileno(file), (struct timespec[]){ time, time }) ? strerror(errno) : NULL;
 }

@@ -426,6 +426,17 @@ static enum err cargo_validate(const struct response *r, struct why *why)
     return validate_json_format(r, why);
 }
 
+/* Only the file's name has the crate's own spelling. */
+static const char *download_path(struct arena *a, const char *stored)
+{
+    const char *values[FORMAT_PATH_VALUES];
+
+    if (!format_path_fits(a, ":key/:version/:file", stored, values))
+        return NULL;
+    const char *name = text_without_suffix(a, values[2], arena_printf(a, "-%s.crate", values[1]));
+    return name ? arena_printf(a, API "/%s/%s/download", name, values[1]) : NULL;
+}
+
 const struct format_clients cargo_clients = {
     .name_always = "^[^/.]+$",
     .suffixes = { ".crate" },
@@ -447,6 +458,7 @@ const struct format_clients cargo_clients = {
     .has_other_urls = true,
     .plain_uploads = { ".crate" },
     .generated = ".* index/* *.json [123]/* [!/][!/]/[!/][!/]/*",
+    .download_path = download_path,
 };
 
 const struct format cargo_format = {

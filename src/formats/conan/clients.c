@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "src/formats/common/clients.h"
+#include "src/formats/common/verbs.h"
 #include "src/formats/common/semver.h"
 
 /* --- conan: a package is a reference, NAME/VERSION/USER/CHANNEL, and its versions are revisions --- */
@@ -143,6 +144,23 @@ static const struct upstream_preset presets[] = {
     { 0 },
 };
 
+static const char *download_path(struct arena *a, const char *stored)
+{
+    const char *at = stored, *values[FORMAT_PATH_VALUES];
+
+    for (int i = 0; i < 4 && at; i++) /* NAME/VERSION/USER/CHANNEL */
+        at = strchr(at + 1, '/');
+    if (!at)
+        return NULL;
+    const char *revisions = arena_printf(a, "v2/conans/%.*s/revisions", (int)(at - stored), stored);
+    if (format_path_fits(a, ":revision/export/...", at + 1, values))
+        return arena_printf(a, "%s/%s/files/%s", revisions, values[0], values[1]);
+    if (format_path_fits(a, ":revision/package/:id/:package_revision/...", at + 1, values))
+        return arena_printf(a, "%s/%s/packages/%s/revisions/%s/files/%s", revisions, values[0], values[1],
+                            values[2], values[3]);
+    return NULL;
+}
+
 const struct format_clients conan_clients = {
     .presets = presets,
     .name_always = "^[^/]+((/[^/]+){3}){0,2}$",
@@ -162,4 +180,5 @@ const struct format_clients conan_clients = {
     .has_other_urls = true,
     .generated = ".*",
     .no_copy = "conan packages cannot be imported; copy them with conan download and conan upload",
+    .download_path = download_path,
 };

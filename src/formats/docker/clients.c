@@ -85,6 +85,14 @@ static const struct upstream_preset presets[] = {
     { 0 },
 };
 
+/* Only a tag can differ between members, because the other paths have a digest. */
+static const char *download_path(struct arena *a, const char *stored)
+{
+    if (!strstr(stored, "/_tags/"))
+        return NULL;
+    return arena_printf(a, "/%s", text_replace(a, stored, "/_tags/", "/manifests/"));
+}
+
 const struct format_clients docker_clients = {
     .presets = presets,
     .name_seldom = "^[^/]+\\.[a-z]+/",
@@ -108,4 +116,5 @@ const struct format_clients docker_clients = {
                     { "docker.imageTag", FOREIGN_NAME(version) } },
     .migrates_from = "oci helmoci",
     .generated = "",
+    .download_path = download_path,
 };

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/query_path.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/registry/document.h"
@@ -184,6 +185,12 @@ static const struct upstream_preset presets[] = {
     { 0 },
 };
 
+/* The response to a query is stored under a hash of the query. */
+static const char *download_path(struct arena *a, const char *stored)
+{
+    return file_path_without_query(a, stored) == stored ? stored : NULL;
+}
+
 const struct format_clients file_clients = {
     .presets = presets,
     .purl = "generic",
@@ -194,6 +201,7 @@ const struct format_clients file_clients = {
     .artifactory = "Generic",
     .migrates_from = "raw generic ivy sbt",
     .generated = ".jfrog/*",
+    .download_path = download_path,
 };
 
 const struct format file_format = {

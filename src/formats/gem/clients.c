@@ -7,6 +7,7 @@
 #include "pantera/archive.h"
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 #include "pantera/config/yaml.h"
 #include "src/formats/common/clients.h"
 
@@ -56,6 +57,11 @@ static void from_specification(struct package_contents *c, char *text, const cha
     buf_free(&yaml);
 }
 
+static const char *download_path(struct arena *a, const char *stored)
+{
+    return arena_printf(a, "gems/%s", path_file_name(stored));
+}
+
 const struct format_clients gem_clients = {
     .name_always = NAME_ONE_SEGMENT,
     .name_seldom = NAME_WITH_VERSION,
@@ -80,4 +86,5 @@ const struct format_clients gem_clients = {
     .plain_uploads = { ".gem" },
     .migrates_from = "rubygems gems",
     .generated = ".* *specs.4.8* quick/* info/* api/* versions names",
+    .download_path = download_path,
 };

@@ -469,6 +469,13 @@ static const struct upstream_preset presets[] = {
     { 0 },
 };
 
+static const char *download_path(struct arena *a, const char *stored)
+{
+    const char *folder = text_has_suffix(stored, ".tar") ? "tarballs" : "docs";
+
+    return arena_printf(a, "%s/%s", folder, path_file_name(stored));
+}
+
 const struct format_clients hexpm_clients = {
     .presets = presets,
     .name_always = "^[^/.]+$",
@@ -487,6 +494,7 @@ const struct format_clients hexpm_clients = {
     .has_other_urls = true,
     .migrates_from = "hex",
     .generated = ".* names versions public_key packages/* installs/*",
+    .download_path = download_path,
 };
 
 const char *variant_hexpm(struct arena *a, const char *path)

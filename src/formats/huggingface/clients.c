@@ -40,6 +40,12 @@ static const char *api_name(struct arena *a, const char *package)
 
 #define ANY_COMMIT "????????????????????????????????????????"
 
+/* A stored path has the commit, which fixes the bytes. */
+static const char *download_path(struct arena *a, const char *stored)
+{
+    return NULL;
+}
+
 const struct format_clients huggingface_clients = {
     .name_always = "^(datasets/)?[^/]+(/[^/]+)?$",
     .index_path = "api/{name}/commits/" HUB_MAIN,
@@ -58,4 +64,5 @@ const struct format_clients huggingface_clients = {
     .migrates_from = "huggingfaceml",
     .generated = ".*",
     .no_copy = "Pantera stores models under different paths; copy them with hf download and hf upload",
+    .download_path = download_path,
 };

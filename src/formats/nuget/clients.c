@@ -64,6 +64,11 @@ static const char *nuget_foreign_path(struct http_request *req, const struct rep
                  : arena_printf(a, "package/%s/%s", id, version);
 }
 
+static const char *download_path(struct arena *a, const char *stored)
+{
+    return arena_printf(a, "content/%s", stored);
+}
+
 const struct format_clients nuget_clients = {
     .name_always = NAME_ONE_SEGMENT,
     .name_seldom = "[-.][0-9]+\\.[0-9]+\\.[0-9]+",
@@ -87,4 +92,5 @@ const struct format_clients nuget_clients = {
     .plain_uploads = { ".nupkg", ".snupkg" },
     .imported_last = ".snupkg",
     .generated = ".* *.nuspec",
+    .download_path = download_path,
 };

@@ -117,6 +117,17 @@ static const struct upstream_preset presets[] = {
     { 0 },
 };
 
+static const char *download_path(struct arena *a, const char *stored)
+{
+    const char *values[FORMAT_PATH_VALUES];
+    struct pypi_file file;
+
+    if (!format_path_fits(a, ".pypi/metadata/:project/:file", stored, values))
+        return stored;
+    const char *version = pypi_file_parse(a, values[0], values[1], &file) ? file.version.text : "unknown";
+    return arena_printf(a, "%s/%s/%s.metadata", values[0], version, values[1]);
+}
+
 const struct format_clients pypi_clients = {
     .presets = presets,
     .name_always = NAME_ONE_SEGMENT,
@@ -144,4 +155,5 @@ const struct format_clients pypi_clients = {
     .foreign_path = pypi_foreign_path,
     .plain_uploads = { ".whl", ".tar.gz", ".zip" },
     .generated = ".* simple simple/* *.metadata",
+    .download_path = download_path,
 };

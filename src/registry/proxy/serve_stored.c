@@ -187,7 +187,7 @@ static enum plan copy_plan(struct serve *s, const struct repo *proxy, struct war
 {
     bool is_named_by_index = s->want.named_by_index && serve_facts(s)->index != INDEX_LACKS;
 
-    if (is_named_by_index || s->peeks || s->begun_ms < entry->fresh_until_ms)
+    if (is_named_by_index || s->begun_ms < entry->fresh_until_ms)
         return PLAN_SERVE;
     struct path_rules rules = copy_rules(s->worker, &s->req->arena, proxy, &s->want);
     if (rules.ttl_ms == TTL_FOREVER) {
@@ -199,6 +199,9 @@ static enum plan copy_plan(struct serve *s, const struct repo *proxy, struct war
     const struct path_record record = path_record_read(s->worker, proxy, s->want.path, true);
     enum plan plan =
         serve_notes(s)->copy_is_revalidated ? PLAN_SERVE : proxy_plan(&record, &rules, clock_wall_ms());
+    if (plan == PLAN_ASK &&
+        s->peeks) /* An explanation fetches no file, so upstream's last response counts. */
+        return record.absence == ABSENCE_BY_404 && !rules.keeps_vanished ? PLAN_NOT_FOUND : PLAN_SERVE;
     if (plan == PLAN_SERVE && record.is_stale)
         stale_answer_mark(s->req, proxy);
     else if (plan == PLAN_SERVE)

@@ -6,6 +6,7 @@
 #include "pantera/meta/artifacts/file_owner.h"
 #include "pantera/meta/repositories/identity.h"
 #include "src/registry/policy/policy_view.h"
+#include "src/registry/proxy/path_record.h"
 #include "src/registry/proxy/planner.h"
 #include "src/registry/proxy/unstored.h"
 #include "src/registry/recorded_owner.h"
@@ -157,6 +158,45 @@ static const struct group_member *search_run(struct path_search *s)
     }
 }
 
+/* --- what only a download can tell --- */
+
+/* Without a record of the file, a download first asks the proxies that come earlier in the group. */
+static bool may_have_other_owner(const struct path_search *s, const struct group_member *sender,
+                                 const struct artifact_row *row)
+{
+    const struct group *group = offers_group(s->offers, s->reader);
+    int64_t group_id = offers_repo(s->offers, s->reader)->id;
+    bool has_earlier_proxy = false;
+
+    for (const struct group_member *m = group->members; m->id != sender->id; m++)
+        has_earlier_proxy |= m->proxy && answers_for(s, m->id, row);
+    if (!has_earlier_proxy)
+        return false;
+    int64_t recorded_id = file_owner_get(s->reader, group_id, s->wanted.path).member_id;
+    return members_position(&s->members, recorded_id) == s->members.count;
+}
+
+/* Whether such a copy is still served depends on the kind of file, which only its format knows. */
+static bool is_withdrawn(const struct path_search *s, const struct repo *proxy)
+{
+    const struct path_record record = path_record_read(s->registry->worker, proxy, s->wanted.path, true);
+
+    return record.absence == ABSENCE_BY_404 || record.absent_ms > record.checked_ms;
+}
+
+/* No client downloads a hidden file at its stored path. */
+static bool is_in_doubt(const struct path_search *s, const struct group_member *sender,
+                        const struct repo *member)
+{
+    struct artifact_row row;
+
+    if (!row_find(s, sender->id, &row) || row.hidden)
+        return false;
+    if (sender->proxy && !s->wanted.takes_withdrawn && is_withdrawn(s, member))
+        return true;
+    return may_have_other_owner(s, sender, &row);
+}
+
 /* --- entrances --- */
 
 int64_t stored_path_holder(struct offers *offers, struct meta_reader *r, struct arena *scratch,
@@ -169,7 +209,7 @@ int64_t stored_path_holder(struct offers *offers, struct meta_reader *r, struct 
 }
 
 enum err stored_path_resolve(struct registry *r, struct arena *a, const struct repo *repo,
-                             struct stored_path wanted, const struct repo **ret_member, struct why *why)
+                             struct stored_path wanted, struct path_holder *ret, struct why *why)
 {
     struct path_search s = { .offers = offers_new(a, repo->name),
                              .reader = r->worker->reader,
@@ -178,11 +218,13 @@ enum err stored_path_resolve(struct registry *r, struct arena *a, const struct r
                              .registry = r };
     const struct group_member *sender = search_run(&s), *holder = sender ? sender : s.refused;
 
-    *ret_member = holder ? member_repo(r, holder) : NULL;
-    if (!*ret_member)
+    *ret = (struct path_holder){ .member = holder ? member_repo(r, holder) : NULL };
+    if (!ret->member)
         return fail(why, ERR_NOT_FOUND, "'%.200s' not found", wanted.path);
-    if (sender)
-        return OK;
-    *why = s.facts.worst.why;
-    return ERR_FORBIDDEN;
+    if (!sender) {
+        *why = s.facts.worst.why;
+        return ERR_FORBIDDEN;
+    }
+    ret->is_in_doubt = is_in_doubt(&s, sender, ret->member);
+    return OK;
 }
