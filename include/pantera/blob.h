@@ -39,6 +39,7 @@ enum blob_condition { BLOB_INTACT, BLOB_MISSING, BLOB_DAMAGED };
 struct blob_ledger {
     bool (*checksums_get)(const char *key, int64_t size, struct checksums *ret, void *arg);
     bool (*is_damaged)(const char *key, void *arg);
+    void (*note_written)(const char *name, const char *key, const struct checksums *c, void *arg);
     void (*note_checksums)(const char *name, const char *key, const struct checksums *c, void *arg);
     void (*note_condition)(const char *name, const char *key, enum blob_condition condition, void *arg);
 };

@@ -63,12 +63,31 @@ char *clock_rfc3339_ms(int64_t wall_ms, char ret_text[32])
     return ret_text;
 }
 
+static void digits_put(char *at, int count, unsigned number)
+{
+    for (; count-- > 0; number /= 10)
+        at[count] = (char)('0' + number % 10);
+}
+
+/* Every download needs this, and strftime would take a hundredth of a cached one's time. */
 char *clock_http_date(int64_t wall_ms, char ret_text[32])
 {
+    static const char form[] = "Sun, 06 Nov 1994 08:49:37 GMT";
+    static const char days[7][4] = { "Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat" };
+    static const char months[12][4] = { "Jan", "Feb", "Mar", "Apr", "May", "Jun",
+                                        "Jul", "Aug", "Sep", "Oct", "Nov", "Dec" };
     time_t seconds = (time_t)(wall_ms / 1000);
     struct tm tm;
+
     gmtime_r(&seconds, &tm);
-    strftime(ret_text, 32, "%a, %d %b %Y %T GMT", &tm);
+    memcpy(ret_text, form, sizeof form);
+    memcpy(ret_text, days[tm.tm_wday], 3);
+    digits_put(ret_text + 5, 2, (unsigned)tm.tm_mday);
+    memcpy(ret_text + 8, months[tm.tm_mon], 3);
+    digits_put(ret_text + 12, 4, (unsigned)(tm.tm_year + 1900));
+    digits_put(ret_text + 17, 2, (unsigned)tm.tm_hour);
+    digits_put(ret_text + 20, 2, (unsigned)tm.tm_min);
+    digits_put(ret_text + 23, 2, (unsigned)tm.tm_sec);
     return ret_text;
 }
 

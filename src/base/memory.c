@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/metrics.h"
 #include "pantera/base/resources.h"
@@ -15,7 +16,7 @@
 /* Smaller data belongs to no share. Like the buffer of its connection, it is only part of the total. */
 #define KEPT_FREE KIB(64)
 #define SENDER_BYTES KIB(256)
-enum { FEW_REQUESTS = 64 };
+enum { FEW_REQUESTS = 64, READING_VALID_MS = 10 };
 
 static const struct {
     const char *name;
@@ -64,9 +65,24 @@ size_t memory_part(unsigned sixteenths)
     return resources_get().memory_bytes / 16 * sixteenths;
 }
 
+/* Every job asks, and a reading is a slow system call. Far below the ceiling, a recent one will do. */
+static size_t resident_lately(void)
+{
+    static _Atomic size_t last;
+    static _Atomic uint64_t valid_until_ms;
+    const uint64_t now_ms = clock_mono_ms();
+
+    if (now_ms < valid_until_ms && last + promised < memory_part(4))
+        return last;
+    const size_t resident = memory_resident();
+    last = resident;
+    valid_until_ms = now_ms + READING_VALID_MS;
+    return resident;
+}
+
 size_t memory_total(void)
 {
-    return memory_resident() + promised;
+    return resident_lately() + promised;
 }
 
 bool memory_has_room(size_t bytes)

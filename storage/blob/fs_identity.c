@@ -82,11 +82,10 @@ static int folder_test(const char *root, const struct blob_identity *identity)
     /* Before the first marker, a lost object must not lock the location. */
     if (!identity->has_marker && folder_has(root, "blobs"))
         return 0;
-    int errno_value = marker_find(root, identity);
-    for (unsigned i = 0; errno_value && i < identity->key_count; i++)
+    for (unsigned i = 0; i < identity->key_count; i++) /* These cost less than listing the markers. */
         if (folder_has(root, identity->keys[i]))
             return 0;
-    return errno_value;
+    return marker_find(root, identity);
 }
 
 enum err folder_verify(const char *name, const char *root, const struct blob_identity *identity,

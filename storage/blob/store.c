@@ -170,7 +170,10 @@ void blob_put_finish(struct blob_put *p,
                      void (*on_finished)(struct blob_put *p, enum err e, const struct why *why, void *arg),
                      void *arg)
 {
-    blob_note_checksums(p->store, p->key, &p->checksums);
+    const struct blob_store *s = p->store;
+
+    if (s->ledger && p->checksums.size > CHECKSUMS_SMALL_BYTES)
+        s->ledger->note_written(s->name, p->key, &p->checksums, s->ledger_arg);
     checksums_release(&p->checksums);
     p->store->ops->put_finish(p, on_finished, arg);
 }

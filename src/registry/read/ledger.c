@@ -252,12 +252,12 @@ static bool are_stored(const struct worker *w, const char *key, const struct che
     return are_same;
 }
 
-static void on_checksums(const char *store, const char *key, const struct checksums *c, void *worker)
+static void on_written(const char *store, const char *key, const struct checksums *c, void *worker)
 {
     struct worker *w = worker;
     struct arena a;
 
-    if (!is_artifact(key) || are_stored(w, key, c))
+    if (!is_artifact(key))
         return;
     arena_init(&a);
     queue_put(&checksums, store, key, base64_encode(&a, c->values, checksums_bytes(c)));
@@ -267,9 +267,16 @@ static void on_checksums(const char *store, const char *key, const struct checks
         ledger_flush(w, NULL, NULL);
 }
 
+static void on_checksums(const char *store, const char *key, const struct checksums *c, void *worker)
+{
+    if (is_artifact(key) && !are_stored(worker, key, c))
+        on_written(store, key, c, worker);
+}
+
 const struct blob_ledger registry_ledger = {
     .checksums_get = on_checksums_get,
     .is_damaged = on_is_damaged,
+    .note_written = on_written,
     .note_checksums = on_checksums,
     .note_condition = on_condition,
 };

@@ -3,6 +3,7 @@
 #include "pantera/base/clock.h"
 
 #include <string.h>
+#include <time.h>
 
 #include <stdarg.h>
 #include <stddef.h>
@@ -149,7 +150,11 @@ static void dates_survive_a_round_trip(void **state)
     assert_string_equal(clock_rfc3339(1774173600123, text), "2026-03-22T10:00:00Z");
     for (int64_t s = 0; s < 4102444800; s += 86400 * 13 + 3599) {
         int64_t back;
-        assert_true(clock_parse_http_date(clock_http_date(s * 1000, text), &back));
+        char expected[32];
+        strftime(expected, sizeof expected, "%a, %d %b %Y %T GMT",
+                 gmtime_r(&(time_t){ s }, &(struct tm){ 0 }));
+        assert_string_equal(clock_http_date(s * 1000, text), expected);
+        assert_true(clock_parse_http_date(text, &back));
         assert_true(back == s * 1000);
     }
 }
