@@ -23,6 +23,7 @@ from upstream import Upstream
 VERSION = "1.0.0"
 # A proxy's images have no visible files. A conda group records no owners.
 KINDS = [kind for kind in FORMATS if kind.merges_members and kind.name not in ("docker", "conda")]
+EXPLAINED = ("file", "maven", "npm", "pypi", "go", "helm", "deb", "rpm")  # Their URLs are the stored paths.
 
 
 @pytest.fixture(name="dialect_place", scope="module")
@@ -260,6 +261,9 @@ def test_every_way_agrees_with_the_download(dialect_place, kind, rule):
         responses.append(r.download_at(r.repo, path))
         for got in responses:
             assert got.body == data if data else got.status == expected, got
+        if kind.name in EXPLAINED:
+            url = quote(f"/{r.repo}/{quote(path)}")
+            assert admin.must("GET", f"/explain?url={url}")["status"] == (200 if data else expected)
     dialect_place.watch.check()
 
 
