@@ -42,6 +42,14 @@ json_t *artifacts_checksums(const struct digest_values *d);
  * that serves the same package, or else `repo`. `path` or `package` may be NULL. */
 const struct repo *install_source(struct http_request *req, const struct repo *repo, const char *path,
                                   const char *package);
+/* The best group that the caller can read, and that has both `hosted` and a proxy; or NULL. */
+const struct repo *install_group(struct http_request *req, const struct repo *hosted);
+/* setup_sources.c: makes those of a hosted repository's `clients` that search all their sources install from
+ * `group`, whose clients are `of_group`. Both can be NULL. Returns true if a client now uses the group. */
+bool setup_clients_confine(struct arena *a, json_t *clients, const struct repo *hosted,
+                           const struct repo *group, const json_t *of_group);
+/* The field `sources` of GET .../setup; a new reference. */
+json_t *setup_sources(struct http_request *req, const struct repo *repo);
 /* The shell commands that install an artifact of `repo`, an array; a new reference. `path` NULL: the
  * release `name` `version`, of which no file is here yet. */
 json_t *artifacts_install(struct http_request *req, const struct repo *repo, const char *path,

@@ -14,6 +14,7 @@ struct source_search {
     struct http_request *req;
     const struct repo *member;
     const char *path, *package; /* each may be NULL */
+    bool (*accepts)(const struct source_search *s, const struct repo *group);
     const struct repo *best;
     unsigned best_rank;
 };
@@ -23,6 +24,16 @@ static bool has_file(const struct source_search *s, const struct repo *repo)
     struct artifact_row row;
 
     return s->path && artifact_get(worker_of(s->req)->reader, &s->req->arena, repo->id, s->path, &row) == OK;
+}
+
+static bool group_has_member(const struct source_search *s, const struct repo *group)
+{
+    const struct repo **members =
+        registry_members(worker_of(s->req)->registry, &s->req->arena, group, REPO_GROUP);
+
+    while (*members && (*members)->id != s->member->id)
+        members++;
+    return *members != NULL;
 }
 
 /* False if the group could answer with another package of the same name. For a hosted package, that includes
@@ -49,6 +60,12 @@ static bool group_serves_package(const struct source_search *s, const struct rep
     return is_found;
 }
 
+static bool group_adds_proxy(const struct source_search *s, const struct repo *group)
+{
+    return group_has_member(s, group) &&
+           *registry_members(worker_of(s->req)->registry, &s->req->arena, group, REPO_PROXY) != NULL;
+}
+
 /* Public dependencies matter most. Next comes the group through which the package was probably published. */
 static unsigned group_rank(const struct source_search *s, const struct repo *group)
 {
@@ -68,7 +85,7 @@ static void group_consider(const char *name, const char *type, void *arg)
         return;
     const struct repo *group = registry_repo(worker_of(s->req)->registry, name);
     unsigned rank = group ? group_rank(s, group) : 0;
-    if (rank > s->best_rank && group_serves_package(s, group)) {
+    if (rank > s->best_rank && s->accepts(s, group)) {
         s->best = group;
         s->best_rank = rank;
     }
@@ -77,7 +94,9 @@ static void group_consider(const char *name, const char *type, void *arg)
 const struct repo *install_source(struct http_request *req, const struct repo *repo, const char *path,
                                   const char *package)
 {
-    struct source_search search = { .req = req, .member = repo, .path = path, .best = repo };
+    struct source_search search = {
+        .req = req, .member = repo, .path = path, .accepts = group_serves_package, .best = repo
+    };
     struct file_identity identity = { .package = package };
 
     if (repository_kind(repo) == REPO_GROUP)
@@ -85,6 +104,14 @@ const struct repo *install_source(struct http_request *req, const struct repo *r
     if (!package && format_rules(repo->format))
         format_rules(repo->format)->identify(&req->arena, path, &identity);
     search.package = identity.package && *identity.package ? identity.package : NULL;
+    registry_each(worker_of(req)->registry, group_consider, &search);
+    return search.best;
+}
+
+const struct repo *install_group(struct http_request *req, const struct repo *hosted)
+{
+    struct source_search search = { .req = req, .member = hosted, .accepts = group_adds_proxy };
+
     registry_each(worker_of(req)->registry, group_consider, &search);
     return search.best;
 }

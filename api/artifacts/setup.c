@@ -16,6 +16,11 @@
 #include "pantera/registry/document.h"
 #include "pantera/worker/address.h"
 
+static bool has_public_packages(const struct repo *repo)
+{
+    return repository_kind(repo) != REPO_LOCAL || repo->settings->third_party;
+}
+
 /* Where clients find the repository. Adds a warning to the response if that is uncertain. */
 static struct pull_place place_of(struct http_request *req, const struct repo *repo)
 {
@@ -30,8 +35,7 @@ static struct pull_place place_of(struct http_request *req, const struct repo *r
                    address.url);
     return (struct pull_place){ .url = address.url,
                                 .host = address.host,
-                                .upstream =
-                                    repository_kind(repo) != REPO_LOCAL || repo->settings->third_party,
+                                .upstream = has_public_packages(repo),
                                 .known_as = json_string_value(known_as) };
 }
 
@@ -108,14 +112,18 @@ static const char *why_no_uploads(struct http_request *req, const struct repo *r
     return NULL;
 }
 
-/* The `repositories` of the tokens that the texts need. `target` NULL: nothing can be published. */
-static json_t *token_scopes(const struct repo *repo, const struct repo *target)
+/* The `repositories` of the tokens that the texts need. `group` is where the clients of a hosted
+ * repository install from, or NULL. `target` NULL: nothing can be published. */
+static json_t *token_scopes(const struct repo *repo, const struct repo *group, const struct repo *target)
 {
-    json_t *scopes = json_pack("{s:{s:[s]}}", "install", repo->name, "read"), *publish;
+    json_t *install = json_pack("{s:[s]}", repo->name, "read");
+    json_t *scopes = json_pack("{s:o}", "install", install);
 
+    if (group)
+        json_object_set_new(install, group->name, json_pack("[s]", "read"));
     if (!target)
         return scopes;
-    publish = json_pack("{s:[s]}", repo->name, "read");
+    json_t *publish = json_deep_copy(install);
     json_object_set_new(publish, target->name, json_pack("[s, s]", "read", "write"));
     json_object_set_new(scopes, "publish", publish);
     return scopes;
@@ -195,34 +203,49 @@ static json_t *files_of(struct arena *a, const struct repo *repo, const json_t *
 
 /* --- the route --- */
 
-void artifacts_setup(struct http_request *req)
+/* A new array. NULL: the table of snippets is invalid. */
+static json_t *clients_of(struct http_request *req, const struct repo *repo, struct pull_place place)
 {
-    static const char *const kinds[] = {
-        [REPO_LOCAL] = "hosted", [REPO_PROXY] = "proxy", [REPO_GROUP] = "group"
-    };
-    const struct repo *repo = artifacts_part(req, REPO_READ), *target;
-    struct why why = { "" };
-    json_t *clients;
-
-    if (!repo)
-        return;
-    target = registry_upload_target(worker_of(req)->registry, repo);
+    const struct repo *target = registry_upload_target(worker_of(req)->registry, repo);
     struct setup_repo about = {
         .repo = repo,
         .hosted = repository_kind(target) == REPO_LOCAL ? target : *members_of(req, repo, REPO_LOCAL),
         .has_proxy = *members_of(req, repo, REPO_PROXY) != NULL,
         .no_uploads = why_no_uploads(req, repo, target),
     };
-    struct pull_place place = place_of(req, repo);
+    json_t *clients;
+
     place.own = about.hosted != NULL;
-    if (format_setup(&req->arena, &place, &about, &clients, &why)) {
+    place.upstream = has_public_packages(repo);
+    return format_setup(&req->arena, &place, &about, &clients, &(struct why){ "" }) == OK ? clients : NULL;
+}
+
+void artifacts_setup(struct http_request *req)
+{
+    static const char *const kinds[] = {
+        [REPO_LOCAL] = "hosted", [REPO_PROXY] = "proxy", [REPO_GROUP] = "group"
+    };
+    const struct repo *repo = artifacts_part(req, REPO_READ), *group = NULL;
+
+    if (!repo)
+        return;
+    struct pull_place place = place_of(req, repo);
+    json_t *clients = clients_of(req, repo, place);
+    if (!clients) {
         reply_fail_text(req, ERR_INTERNAL, "cannot read the client configuration snippets");
         return;
     }
+    if (!place.upstream && !repo->settings->build_cache) { /* A cache's tools share names with clients. */
+        const struct repo *best = install_group(req, repo);
+        const json_t *of_group = best ? json_in(&req->arena, clients_of(req, best, place)) : NULL;
+        group = setup_clients_confine(&req->arena, clients, repo, best, of_group) ? best : NULL;
+    }
+    const struct repo *target = registry_upload_target(worker_of(req)->registry, repo);
+    json_t *scopes = token_scopes(repo, group, why_no_uploads(req, repo, target) ? NULL : target);
     reply_json(req, 200,
-               json_pack("{s:s, s:s, s:s, s:s++, s:o, s:o, s:o, s:O*}", "type", repo->type, "format",
+               json_pack("{s:s, s:s, s:s, s:s++, s:o, s:o, s:o, s:o, s:O*}", "type", repo->type, "format",
                          repo->format, "kind", kinds[repository_kind(repo)], "url", place.url, "/",
                          percent_encode(&req->arena, repo->name, false), "files",
-                         files_of(&req->arena, repo, clients), "clients", clients, "scopes",
-                         token_scopes(repo, about.no_uploads ? NULL : target), "warnings", req->warnings));
+                         files_of(&req->arena, repo, clients), "clients", clients, "scopes", scopes,
+                         "sources", setup_sources(req, repo), "warnings", req->warnings));
 }

@@ -1,89 +1,149 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `pantera convert`: points the lock files and settings of the project in the current folder at a repository.
- * The rules come with the server's set-up notes; src/formats/common/setup.toml describes the key `rewrite`.
- * Only the matched addresses change, so versions, checksums, layout and line ends stay. */
-#include <regex.h>
+ *
+ *   cli_convert → file_convert, for each file → text_rewrite → text_check → file_save
+ *
+ * A file is saved only if no other registry is left in it. Half a conversion could change which of its
+ * sources a name comes from. */
+#include <limits.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/base/url.h"
 #include "src/cli/setup/files.h"
 #include "src/cli/setup/merge.h"
+#include "src/cli/setup/sources.h"
 
-enum { GROUPS = 2 }; /* the match, and the part that \1 keeps */
+/* Not in the project, where Git would not ignore the copy of an ignored file with a token. */
+#define BACKUPS "~/.config/pantera/backups"
+
+enum { PROJECT_DEPTH = 16 };
 
 struct conversion {
     struct cli *cli;
-    const char *site;
+    const char *repository, *site, *url;
+    const json_t *checks;
+    struct sources *sources;
     json_t *converted; /* paths */
     json_t *relocks;   /* the commands that the user runs next, as keys */
+    json_t *unserved;  /* as in struct rewriting, of all files */
 };
 
-/* --- rules --- */
+struct project_file {
+    struct arena *arena;
+    const char *path;
+    const json_t *notes; /* those whose patterns match the path */
+    json_t *unserved;
+    json_t *relocks;
+};
 
-static bool is_in_comment(const char *text, const char *at)
+static const char *keys_join(struct arena *a, json_t *object)
 {
-    while (at > text && at[-1] != '\n')
-        at--;
-    at += strspn(at, " \t");
-    return *at == '#' || *at == ';';
+    struct strbuf list = strbuf_in(a);
+    const char *key;
+    json_t *unused;
+
+    json_object_foreach (object, key, unused)
+        strbuf_printf(&list, "%s%.200s", list.length ? ", " : "", key);
+    return list.text;
 }
 
-static void replacement_add(struct strbuf *out, const char *with, const char *text, regmatch_t kept)
-{
-    const char *reference = strstr(with, "\\1");
+/* --- one file --- */
 
-    if (!reference) {
-        strbuf_puts(out, with);
-        return;
+static const char *text_rewrite(const struct conversion *c, const struct project_file *f, const char *old)
+{
+    const struct rewriting rewriting = { f->arena, c->sources, f->unserved };
+    int mark_length = (int)typed_mark(old, strlen(old)); /* patterns with ^ must match after it */
+    const char *text = old + mark_length;
+    const json_t *note, *rule;
+    size_t i, k;
+
+    json_array_foreach (f->notes, i, note) {
+        if (!json_object_get(note, "rewrite") || !setup_lock_destination(f->arena, old, note, c->site))
+            continue;
+        json_array_foreach (json_object_get(note, "rewrite"), k, rule)
+            text = rewrite_apply(&rewriting, rule, text);
+        if (json_string_at(note, "relock"))
+            json_object_set_new(f->relocks, json_get_text(note, "relock"), json_true());
     }
-    strbuf_add(out, with, (size_t)(reference - with));
-    if (kept.rm_so >= 0)
-        strbuf_add(out, text + kept.rm_so, (size_t)(kept.rm_eo - kept.rm_so));
-    strbuf_puts(out, reference + strlen("\\1"));
+    return arena_printf(f->arena, "%.*s%s", mark_length, old, text);
 }
 
-static const char *matches_replace(struct arena *a, const char *text, const regex_t *find, const char *with)
+/* Adds what the notes find to `registries`, and returns the advice of a note that has no rules, or NULL.
+ * `is_checked`: the file's URLs have been checked already, with more care. */
+static const char *notes_check(const struct conversion *c, const struct project_file *f, const char *text,
+                               bool is_checked, json_t *registries)
 {
-    const regoff_t length = (regoff_t)strlen(text);
-    struct strbuf out = strbuf_in(a);
-    regoff_t done = 0;
+    const char *advice = NULL;
+    const json_t *note;
+    size_t i;
 
-    for (;;) {
-        regmatch_t match[GROUPS] = { { .rm_so = done, .rm_eo = length } };
-        if (regexec(find, text, GROUPS, match, REG_STARTEND) != 0 || match->rm_eo == match->rm_so)
-            break;
-        strbuf_add(&out, text + done, (size_t)(match->rm_so - done));
-        if (is_in_comment(text, text + match->rm_so))
-            strbuf_add(&out, text + match->rm_so, (size_t)(match->rm_eo - match->rm_so));
-        else
-            replacement_add(&out, with, text, match[1]);
-        done = match->rm_eo;
+    json_array_foreach (f->notes, i, note) {
+        const char *destination =
+            json_object_get(note, "mark") ? setup_lock_destination(f->arena, text, note, c->site) : NULL;
+        if (!destination)
+            continue;
+        bool has_rules = json_object_get(note, "rewrite") != NULL;
+        bool has_url = strcmp(destination, SETUP_OTHER_SOURCES) != 0;
+        if (!has_url && !has_rules && !json_object_get(note, "relock")) {
+            setup_lock_warn(f->path, destination, note); /* Such a setting may well lead here. */
+            continue;
+        }
+        if (!has_url || !is_checked)
+            json_object_set_new_nocheck(registries, destination, json_true());
+        if (!has_rules)
+            advice = json_get_text(note, "text");
     }
-    strbuf_puts(&out, text + done);
-    return out.text;
+    return advice;
 }
 
-/* A rule with an invalid pattern changes nothing, which the check afterwards reports. */
-static const char *rule_apply(struct arena *a, const json_t *rule, const char *text)
+/* Reports where the rewritten text still leads. Returns false if that includes another registry. */
+static bool text_check(const struct conversion *c, const struct project_file *f, const char *text)
 {
-    const char *missing = json_string_at(rule, "unless"), *with = json_get_text(rule, "with");
-    regex_t pattern;
+    struct arena *a = f->arena;
+    struct leftovers left = { json_in(a, json_object()), json_in(a, json_object()) };
+    bool is_checked = leftovers_find(a, c->sources, c->checks, f->path, text, &left);
+    const char *advice = notes_check(c, f, text, is_checked, left.registries);
 
-    if (regcomp(&pattern, missing ? missing : json_get_text(rule, "find"), REG_EXTENDED | REG_NEWLINE) != 0)
-        return text;
-    if (!missing)
-        text = matches_replace(a, text, &pattern, with);
-    else if (regexec(&pattern, text, 0, NULL, 0) != 0)
-        text =
-            arena_printf(a, "%s%s", text, strstr(text, "\r\n") ? text_replace(a, with, "\n", "\r\n") : with);
-    regfree(&pattern);
-    return text;
+    if (json_object_size(left.direct))
+        cli_say_tamed("warning: %s has Git or URL dependencies on %s, which bypass Pantera.", f->path,
+                      keys_join(a, left.direct));
+    if (json_object_size(left.registries) == 0)
+        return true;
+    json_object_update(c->unserved, f->unserved);
+    if (json_object_size(f->unserved))
+        cli_say_tamed("%s was not changed, because it points to %s, which '%s' does not proxy.", f->path,
+                      keys_join(a, f->unserved), c->repository);
+    else if (advice)
+        cli_say_tamed("%s points to %s. Make sure that '%s' has the packages from there. %s", f->path,
+                      keys_join(a, left.registries), c->repository, advice);
+    else
+        cli_say_tamed(
+            "%s was not changed, because it points to %s in a form that this command cannot convert. "
+            "Make sure that '%s' has the packages from there, and edit the file to use %s.",
+            f->path, keys_join(a, left.registries), c->repository, c->url);
+    return false;
 }
 
-/* --- files --- */
+/* Returns the name of the copy, or NULL. */
+static const char *backup_make(struct arena *a, const char *path, const char *text)
+{
+    const char *backups = setup_path_expand(a, BACKUPS);
+    char project[PATH_MAX];
+
+    if (*backups != '/' || !getcwd(project, sizeof project)) {
+        cli_say_tamed("%s was not changed, because it cannot be backed up to %s. Check that HOME is set.",
+                      path, BACKUPS);
+        return NULL;
+    }
+    const char *copy = arena_printf(a, "%s%s/%s", backups, project, path);
+    cli_folders_make(a, copy);
+    return setup_file_keep(a, copy, text);
+}
 
 static bool file_save(struct conversion *c, const char *path, const char *old, const char *text)
 {
@@ -93,7 +153,7 @@ static bool file_save(struct conversion *c, const char *path, const char *old, c
         cli_tell(cli, "Would convert %s.", path);
     } else {
         const char *copy =
-            setup_file_can_change(&cli->arena, path) ? setup_file_keep(&cli->arena, path, old) : NULL;
+            setup_file_can_change(&cli->arena, path) ? backup_make(&cli->arena, path, old) : NULL;
         if (!copy || !setup_file_write(&cli->arena, path, text, false))
             return false;
         cli_tell(cli, "Converted %s. The original was saved as %s.", path, copy);
@@ -102,55 +162,27 @@ static bool file_save(struct conversion *c, const char *path, const char *old, c
     return true;
 }
 
-/* Some kinds of files, such as uv.lock, have no rules, because only their own client can update them. */
-static bool is_convertible(const json_t *notes)
+/* A file that only has "lock" in its name may be anything. */
+static bool is_guessed(const json_t *notes)
 {
-    const json_t *note;
-    size_t i;
-
-    json_array_foreach (notes, i, note)
-        if (json_object_get(note, "rewrite"))
-            return true;
-    return false;
+    return json_array_size(notes) == 1 && json_flag_at(json_array_get(notes, 0), "others");
 }
 
-/* `notes` are those whose patterns match the path. Returns false if the file is unreadable, or if it is of a
- * convertible kind and still points elsewhere. */
+/* Returns false if the file is unreadable, or if it points to another registry. */
 static bool file_convert(struct conversion *c, struct arena *a, const char *path, const json_t *notes)
 {
+    const struct project_file f = { a, path, notes, json_in(a, json_object()), json_in(a, json_object()) };
     const char *old = setup_lock_read(a, path);
-    const json_t *note, *rule;
-    bool is_complete = true;
-    size_t i, k;
 
-    if (!old) /* A file that only has "lock" in its name may be anything. */
-        return json_flag_at(json_array_get(notes, 0), "others");
-    int mark_length = (int)typed_mark(old, strlen(old)); /* patterns with ^ must match after it */
-    const char *text = old + mark_length;
-    json_array_foreach (notes, i, note) {
-        if (!setup_lock_destination(a, old, note, c->site))
-            continue;
-        json_array_foreach (json_object_get(note, "rewrite"), k, rule)
-            text = rule_apply(a, rule, text);
-        if (json_string_at(note, "relock"))
-            json_object_set_new(c->relocks, json_get_text(note, "relock"), json_true());
-    }
-    text = arena_printf(a, "%.*s%s", mark_length, old, text);
-    if (strcmp(text, old) != 0 && !file_save(c, path, old, text))
+    if (!old)
+        return is_guessed(notes);
+    const char *text = text_rewrite(c, &f, old);
+    if (!text_check(c, &f, text))
         return false;
-    json_array_foreach (notes, i, note) {
-        const char *destination = setup_lock_destination(a, text, note, c->site);
-        if (!destination)
-            continue;
-        is_complete = false;
-        if (json_object_get(note, "rewrite"))
-            cli_say_tamed(
-                "%s still points to %.100s, in a form that this command cannot convert. Edit it manually.",
-                path, destination);
-        else
-            setup_lock_warn(path, destination, note);
-    }
-    return is_complete || !is_convertible(notes);
+    if (strcmp(text, old) == 0)
+        return true;
+    json_object_update(c->relocks, f.relocks);
+    return file_save(c, path, old, text);
 }
 
 /* --- the command --- */
@@ -160,28 +192,83 @@ static json_t *notes_of_all_clients(struct arena *a, const json_t *answer)
     json_t *notes = json_in(a, json_array()), *client, *step;
     size_t i, k;
 
-    json_array_foreach (json_object_get(answer, "clients"), i, client)
+    json_array_foreach (json_object_get(answer, "clients"), i, client) {
+        if (json_object_get(client, "default_source")) /* Its steps can be those of a group. */
+            continue;
         json_array_foreach (json_object_get(client, "configure"), k, step)
             if (json_object_get(step, "locks") && !merge_has_item(notes, step))
                 json_array_append(notes, step);
+    }
     return notes;
+}
+
+/* {path: [note]}, with the files that only the check knows. */
+static json_t *files_find(struct arena *a, const json_t *notes, const json_t *checks)
+{
+    const json_t *folders = setup_folders(a, PROJECT_DEPTH);
+    json_t *files = setup_locks_find(a, notes, folders);
+    const json_t *checked = json_in(a, json_pack("[{s:O}]", "locks", leftovers_patterns(a, checks)));
+
+    json_object_update_missing(files, setup_locks_find(a, checked, folders));
+    return files;
+}
+
+static bool from_is_valid(struct cli *cli)
+{
+    const json_t *urls = json_in(&cli->arena, cli_option_list(cli, "from")), *url;
+    size_t i;
+
+    json_array_foreach (urls, i, url)
+        if (!url_is_web(json_string_value(url))) {
+            cli_say("--from needs the URL of a registry, such as https://old.example/repository/libs");
+            return false;
+        }
+    return true;
+}
+
+static void unserved_explain(const struct conversion *c)
+{
+    struct arena *a = &c->cli->arena;
+    struct strbuf command = strbuf_in(a);
+    json_t *urls = json_in(a, json_array()), *url;
+    const char *key;
+    size_t i;
+
+    json_array_extend(urls, json_in(a, cli_option_list(c->cli, "from")));
+    json_object_foreach (c->unserved, key, url)
+        json_array_append(urls, url);
+    strbuf_printf(&command, "pantera convert %s", shell_quote(a, c->repository));
+    json_array_foreach (urls, i, url)
+        strbuf_printf(&command, " --from %s", shell_quote(a, json_string_value(url)));
+    cli_say_tamed(
+        "If '%s' lacks a private package, a public one with the same name could take its place. Add a "
+        "proxy of each registry to the group, or import its packages.",
+        c->repository);
+    cli_say_tamed("If they have been imported or come through a mirror, run `%s`", command.text);
 }
 
 int cli_convert(struct cli *cli, int argc, char **argv)
 {
     struct arena *a = &cli->arena;
     int code = CLI_OK;
-    const json_t *answer =
-        json_in(a, cli_must(cli, "GET", cli_path(cli, "repositories", argv[0], "/setup"), NULL, &code));
     const char *key;
     json_t *value;
 
+    if (!from_is_valid(cli))
+        return CLI_USAGE;
+    const json_t *answer =
+        json_in(a, cli_must(cli, "GET", cli_path(cli, "repositories", argv[0], "/setup"), NULL, &code));
     if (!answer)
         return code;
     struct conversion c = { .cli = cli,
+                            .repository = argv[0],
+                            .checks = leftovers_checks(a, answer),
                             .site = setup_site_of(a, answer),
+                            .url = json_get_text(answer, "url"),
+                            .sources = sources_of(cli, answer),
                             .converted = json_in(a, json_array()),
-                            .relocks = json_in(a, json_object()) };
+                            .relocks = json_in(a, json_object()),
+                            .unserved = json_in(a, json_object()) };
     const json_t *notes = notes_of_all_clients(a, answer);
     if (json_array_size(notes) == 0) {
         cli_say("Cannot convert lock files for '%s'. This command works only with proxies, groups and "
@@ -189,7 +276,7 @@ int cli_convert(struct cli *cli, int argc, char **argv)
                 argv[0]);
         return CLI_FAILED;
     }
-    json_t *files = setup_locks_find(a, notes);
+    json_t *files = files_find(a, notes, c.checks);
     json_object_foreach (files, key, value) {
         struct arena file_arena;
         arena_init(&file_arena);
@@ -198,9 +285,9 @@ int cli_convert(struct cli *cli, int argc, char **argv)
         arena_release(&file_arena);
     }
     if (code == CLI_OK && json_array_size(c.converted) == 0)
-        cli_tell(
-            cli,
-            "No files in this folder were converted. For a project in a subfolder, run the command there.");
+        cli_tell(cli, "No files in this folder or its subfolders need to be converted.");
+    if (json_object_size(c.unserved))
+        unserved_explain(&c);
     json_object_foreach (c.relocks, key, value)
         cli_tell(cli, "Next, update the lock file's checksum: %s", key);
     cli->result =

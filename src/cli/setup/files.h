@@ -12,7 +12,7 @@ const char *setup_file_find(struct arena *a, const json_t *step);
 bool setup_file_can_change(struct arena *a, const char *path);
 /* The file's text, "" if it is missing. NULL: it is not a text file that we can read and replace. */
 const char *setup_file_read(struct arena *a, const char *path);
-/* Keeps `text` beside the file, under a name that is not in use. Returns that name, or NULL. */
+/* Keeps `text` beside `path`, under a name that is not in use. Returns that name, or NULL. */
 const char *setup_file_keep(struct arena *a, const char *path, const char *text);
 /* Replaces the file in one step; if it is a link, the linked file. `secret`: only its owner may read it. */
 bool setup_file_write(struct arena *a, const char *path, const char *text, bool secret);
@@ -26,9 +26,18 @@ json_t *setup_keys(json_t *object); /* as a new array */
 /* The server's host, port and sub-path, from the answer of GET .../setup. */
 const char *setup_site_of(struct arena *a, const json_t *answer);
 
+/* --- folders.c --- */
+
+/* The project's folders down to `depth`, as shell patterns that end with a slash. The first is "". */
+json_t *setup_folders(struct arena *a, unsigned depth);
+
 /* --- locks.c: a note is a step with `locks`; other steps are ignored --- */
 
-json_t *setup_locks_find(struct arena *a, const json_t *notes); /* {path: [note]}, in the current folder */
+#define SETUP_OTHER_SOURCES "other sources" /* the destination of a setting without a URL */
+
+json_t *setup_locks_find(struct arena *a, const json_t *notes, const json_t *folders); /* {path: [note]} */
+/* The text without comments, and without the escapes that Yarn and JSON use in addresses. */
+const char *setup_lock_simplify(struct arena *a, const char *text);
 const char *setup_lock_read(struct arena *a, const char *path); /* NULL: it cannot be checked */
 /* The words for the other registry that the text leads to, or NULL if it leads only to `own_site`. */
 const char *setup_lock_destination(struct arena *a, const char *text, const json_t *note,

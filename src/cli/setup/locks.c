@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds lock files and settings in the current folder that would make a client bypass this server.
+/* Finds lock files and settings in a project that would make a client bypass this server.
  * src/formats/common/setup.toml describes the keys `locks` and `mark`. */
 #include <glob.h>
 #include <regex.h>
@@ -53,8 +53,7 @@ static const char *without_xml_comments(struct arena *a, const char *text)
     return kept.length ? arena_printf(a, "%s%s", kept.text, text) : text;
 }
 
-/* Returns the text without comments, and without the escapes that Yarn and JSON use in addresses. */
-static const char *lock_simplify(struct arena *a, const char *whole)
+const char *setup_lock_simplify(struct arena *a, const char *whole)
 {
     struct strbuf kept = strbuf_in(a);
 
@@ -113,7 +112,7 @@ static const char *destination_find(struct arena *a, const char *text, const reg
         match = (regmatch_t){ .rm_so = match.rm_eo, .rm_eo = length };
     }
     if (needs_own_site && !strstr(text, arena_printf(a, "%s/", own_site)))
-        return "other sources";
+        return SETUP_OTHER_SOURCES;
     return NULL;
 }
 
@@ -127,7 +126,7 @@ const char *setup_lock_destination(struct arena *a, const char *text, const json
             "warning: some lock files were not checked, because the server sent an invalid search pattern");
         return NULL;
     }
-    const char *destination = destination_find(a, lock_simplify(a, text), &mark, own_site);
+    const char *destination = destination_find(a, setup_lock_simplify(a, text), &mark, own_site);
     regfree(&mark);
     return destination;
 }
@@ -152,7 +151,7 @@ static void pattern_files_find(json_t *files, json_t *note, const char *pattern,
     if (glob(pattern, 0, NULL, &found) != 0)
         return;
     for (char **path = found.gl_pathv; *path; path++) {
-        if (left_out && (json_object_get(left_out, *path) || is_folder(*path)))
+        if (json_object_get(left_out, *path) || is_folder(*path))
             continue;
         if (!json_object_get(files, *path))
             json_object_set_new_nocheck(files, *path, json_array());
@@ -162,32 +161,32 @@ static void pattern_files_find(json_t *files, json_t *note, const char *pattern,
     globfree(&found);
 }
 
-static void note_files_find(struct arena *a, json_t *files, json_t *note, const json_t *left_out)
+static void note_files_find(struct arena *a, json_t *files, json_t *note, const json_t *folders,
+                            const json_t *left_out)
 {
-    const json_t *pattern;
-    size_t i;
+    const json_t *folder, *pattern;
+    size_t i, k;
 
-    json_array_foreach (json_object_get(note, "locks"), i, pattern) {
-        if (!json_is_string(pattern))
-            continue;
-        pattern_files_find(files, note, json_string_value(pattern), left_out);
-        if (json_flag_at(note, "others"))
-            pattern_files_find(files, note, arena_printf(a, "*/%s", json_string_value(pattern)), left_out);
-    }
+    json_array_foreach (folders, i, folder)
+        json_array_foreach (json_object_get(note, "locks"), k, pattern)
+            if (json_is_string(pattern))
+                pattern_files_find(
+                    files, note,
+                    arena_printf(a, "%s%s", json_string_value(folder), json_string_value(pattern)), left_out);
 }
 
-json_t *setup_locks_find(struct arena *a, const json_t *notes)
+json_t *setup_locks_find(struct arena *a, const json_t *notes, const json_t *folders)
 {
     json_t *files = json_in(a, json_object()), *note;
     size_t i;
 
     json_array_foreach (notes, i, note)
         if (!json_flag_at(note, "others"))
-            note_files_find(a, files, note, NULL);
+            note_files_find(a, files, note, folders, NULL);
     const json_t *known = json_in(a, json_copy(files));
     json_array_foreach (notes, i, note)
         if (json_flag_at(note, "others"))
-            note_files_find(a, files, note, known);
+            note_files_find(a, files, note, folders, known);
     return files;
 }
 
@@ -198,7 +197,7 @@ void setup_locks_warn(struct arena *a, const json_t *notes, const char *own_site
     const char *path;
     size_t i;
 
-    json_t *files = setup_locks_find(a, notes);
+    json_t *files = setup_locks_find(a, notes, setup_folders(a, 1)); /* The current folder may be a home. */
     json_object_foreach (files, path, own_notes) {
         const char *text = setup_lock_read(a, path);
         json_array_foreach (own_notes, i, note) {

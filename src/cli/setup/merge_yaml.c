@@ -77,6 +77,35 @@ static const char *indented(struct arena *a, const struct node *n, size_t indent
     return lines.text;
 }
 
+static json_t *yaml_of(const struct merge *m, const char *text)
+{
+    json_t *parsed;
+
+    return yaml_to_json(text, strlen(text), &parsed, m->why) ? NULL : json_in(m->arena, parsed);
+}
+
+/* The node "key: [a, b]" in block style. NULL: it has another value, or a comment that would be lost. */
+static const char *list_unfold(const struct merge *m, const struct node *n)
+{
+    const char *text = arena_strndup(m->arena, n->begin, (size_t)(n->end - n->begin));
+    const char *bracket = strchr(text, '[');
+    const json_t *list = json_object_get(yaml_of(m, text), n->name), *item;
+    struct strbuf lines = strbuf_in(m->arena);
+    size_t i;
+
+    if (!bracket || !json_is_array(list) || strchr(text, '#'))
+        return NULL;
+    while (bracket[-1] == ' ')
+        bracket--;
+    strbuf_printf(&lines, "%.*s\n", (int)(bracket - text), text);
+    json_array_foreach (list, i, item) {
+        if (!json_is_string(item) || strchr(json_string_value(item), '\''))
+            return NULL;
+        strbuf_printf(&lines, "%*s- '%s'\n", (int)indent_of(text), "", json_string_value(item));
+    }
+    return lines.text;
+}
+
 static const char *block_set(const struct merge *m, const char *block, const char *ours);
 
 static const char *node_set(const struct merge *m, const char *block, const struct node *ours)
@@ -91,6 +120,9 @@ static const char *node_set(const struct merge *m, const char *block, const stru
             continue;
         if (ours->children == ours->end || (!n.has_value && n.children == n.end))
             return merge_splice(m, block, n.begin, n.end, piece);
+        const char *unfolded = n.has_value ? list_unfold(m, &n) : NULL;
+        if (unfolded)
+            return node_set(m, merge_splice(m, block, n.begin, n.end, unfolded), ours);
         if (n.has_value)
             return merge_refuse(m, "'%s' has an inline value in brackets or braces", n.name);
         inner = block_set(m, arena_strndup(a, n.children, (size_t)(n.end - n.children)),
@@ -108,13 +140,6 @@ static const char *block_set(const struct merge *m, const char *block, const cha
     for (const char *at = ours; block && node_read(m->arena, at, &n); at = n.end)
         block = node_set(m, block, &n);
     return block;
-}
-
-static json_t *yaml_of(const struct merge *m, const char *text)
-{
-    json_t *parsed;
-
-    return yaml_to_json(text, strlen(text), &parsed, m->why) ? NULL : json_in(m->arena, parsed);
 }
 
 const char *merge_yaml(const struct merge *m, const char *old)

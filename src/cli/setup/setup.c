@@ -20,15 +20,17 @@
 #include "pantera/base/url.h"
 #include "src/cli/setup/files.h"
 #include "src/cli/setup/merge.h"
+#include "src/cli/setup/sources.h"
 
 enum { WORDS_MAX = 32 };
 
 struct setup {
     struct cli *cli;
     const char *repository;
-    const char *host; /* of the repository's URL, with the port */
-    const char *site; /* the same with the server's sub-path */
-    bool is_hosted;
+    const char *host;   /* of the repository's URL, with the port */
+    const char *site;   /* the same with the server's sub-path */
+    const char *source; /* the repository that becomes the client's default source, or NULL */
+    struct sources *sources;
     const json_t *client;
     json_t *steps;      /* those that this command applies */
     json_t *host_files; /* the paths of the files that have one token for the host, as keys */
@@ -103,16 +105,34 @@ static const char *with_token(const struct setup *s, const char *text)
     return text_replace(a, text, "{basic}", base64_encode(a, login, strlen(login)));
 }
 
+/* Other sources stay, because the repository could otherwise get their names from its upstream. */
+static const char *without_public_registry(const struct setup *s, const char *text, const char *line_start)
+{
+    struct arena *a = &s->cli->arena;
+    struct strbuf rest = strbuf_in(a);
+
+    for (const char *next; *text; text = next) {
+        next = merge_next_line(text);
+        const char *line = arena_strndup(a, text, (size_t)(next - text)), *at = line;
+        bool is_source = strncmp(line + strspn(line, " \t"), line_start, strlen(line_start)) == 0;
+        const char *url = is_source ? source_url_next(a, line, &at) : NULL;
+        if (!url || source_is_here(s->sources, url) || !source_is_public(s->sources, url))
+            strbuf_puts(&rest, line);
+    }
+    return rest.text;
+}
+
 static const char *merged(const struct setup *s, const json_t *step, const char *path, const char *old)
 {
     struct why why = { "" };
     struct merge m = { &s->cli->arena, with_token(s, json_get_text(step, "text")),
                        json_object_get(step, "lists"), s->host, &why };
+    const char *stale = json_string_at(step, "replaces");
     const char *text = merge(&m, json_get_text(step, "syntax"), old);
 
     if (!text)
         cli_say("%s was not changed: %s", path, why.text);
-    return text;
+    return text && stale ? without_public_registry(s, text, stale) : text;
 }
 
 static bool is_installed(struct cli *cli, const char *command)
@@ -193,33 +213,11 @@ static bool command_run(const struct setup *s, const char *command)
     return !problem && !status;
 }
 
-static const char *without_lines(struct arena *a, const char *text, const char *mark)
-{
-    struct strbuf rest = strbuf_in(a);
-
-    for (const char *next; *text; text = next) {
-        next = merge_next_line(text);
-        if (!memmem(text, (size_t)(next - text), mark, strlen(mark)))
-            strbuf_add(&rest, text, (size_t)(next - text));
-    }
-    return rest.text;
-}
-
-/* The client's own command edits its file. If the command fails, the file gets its old text back. */
+/* The client's own command edits its file. */
 static bool command_apply(const struct setup *s, const json_t *step, const char *path, const char *old)
 {
-    const char *stale = json_get_text(step, "replaces");
-    bool renews = *stale && strstr(old, stale);
-
-    if (!keep_once(s, path, old))
+    if (!keep_once(s, path, old) || !command_run(s, json_get_text(step, "text")))
         return false;
-    if (renews && !setup_file_write(&s->cli->arena, path, without_lines(&s->cli->arena, old, stale), true))
-        return false;
-    if (!command_run(s, json_get_text(step, "text"))) {
-        if (renews)
-            (void)setup_file_write(&s->cli->arena, path, old, true);
-        return false;
-    }
     if (strstr(json_get_text(step, "text"), "{token}"))
         (void)chmod(path, 0600); /* some clients leave their token readable for everybody */
     return true;
@@ -259,8 +257,14 @@ static bool other_sources_warn(const struct setup *s, const json_t *step)
     if (destination)
         cli_say_tamed("warning: %s also points to %.100s. Packages from that registry bypass Pantera and its "
                       "blocks. Remove that entry if '%s' has these packages.",
-                      path, destination, s->repository);
+                      path, destination, s->source);
     return true;
+}
+
+/* Someone who publishes to a hosted repository still needs public packages to build. */
+static bool only_publishes(const struct setup *s, bool publish)
+{
+    return publish && json_flag_at(s->client, "publishes_alone");
 }
 
 /* Files, and the commands of configure. The other commands are the user's to run. */
@@ -270,7 +274,7 @@ static void steps_choose(const struct setup *s, bool publish)
     size_t i;
 
     json_array_foreach (json_object_get(s->client, "configure"), i, step)
-        if (has_type(step, "file") || has_type(step, "command"))
+        if (!only_publishes(s, publish) && (has_type(step, "file") || has_type(step, "command")))
             json_array_append(s->steps, step);
     json_array_foreach (json_object_get(s->client, "publish"), i, step)
         if (publish && has_type(step, "file"))
@@ -310,6 +314,27 @@ static void token_describe(const json_t *token, const json_t *scope, bool publis
     printf("To revoke it: pantera token revoke %s\n", json_get_text(token, "id"));
 }
 
+/* Prints the steps that are left to the user, and the warnings. */
+static void rest_print(const struct setup *s, bool publish)
+{
+    if (only_publishes(s, publish)) {
+        stage_print(s, stdout, "publish", s->steps);
+        (void)fflush(stdout);
+        cli_say("%s was set up only to publish, and its sources were not changed. To install from '%s' too, "
+                "add it to a group that has a proxy, and run this command again.",
+                json_get_text(s->client, "name"), s->repository);
+        return;
+    }
+    stage_print(s, stdout, "configure", s->steps);
+    stage_print(s, stdout, "install", s->steps);
+    if (publish)
+        stage_print(s, stdout, "publish", s->steps);
+    (void)fflush(stdout);
+    if (s->source)
+        (void)steps_do(s, other_sources_warn);
+    setup_locks_warn(&s->cli->arena, json_object_get(s->client, "configure"), s->site);
+}
+
 static int setup_apply(struct setup *s, const json_t *needed, bool publish)
 {
     struct cli *cli = s->cli;
@@ -345,14 +370,7 @@ static int setup_apply(struct setup *s, const json_t *needed, bool publish)
                                        json_object_get(token, "expires_at"), "repositories", scope));
     if (code)
         return code;
-    stage_print(s, stdout, "configure", s->steps);
-    stage_print(s, stdout, "install", s->steps);
-    if (publish)
-        stage_print(s, stdout, "publish", s->steps);
-    (void)fflush(stdout);
-    if (!s->is_hosted)
-        (void)steps_do(s, other_sources_warn);
-    setup_locks_warn(&cli->arena, json_object_get(s->client, "configure"), s->site);
+    rest_print(s, publish);
     return CLI_OK;
 }
 
@@ -443,7 +461,7 @@ static int client_set_up(struct cli *cli, char **argv)
                        .repository = argv[1],
                        .host = host_of(a, answer),
                        .site = setup_site_of(a, answer),
-                       .is_hosted = strcmp(json_get_text(answer, "kind"), "hosted") == 0,
+                       .sources = sources_of(cli, answer),
                        .client = client_find(cli, answer, argv[0], argv[1]),
                        .steps = json_in(a, json_array()),
                        .host_files = json_in(a, json_object()),
@@ -458,6 +476,8 @@ static int client_set_up(struct cli *cli, char **argv)
             texts_print(&s, stdout);
         return CLI_OK;
     }
+    bool is_hosted = strcmp(json_get_text(answer, "kind"), "hosted") == 0;
+    s.source = is_hosted ? json_string_at(s.client, "default_source") : s.repository;
     s.run = run_describe(&s, answer);
     if (scope)
         return cli->json ? setup_apply_on_stderr(&s, scope, publish) : setup_apply(&s, scope, publish);

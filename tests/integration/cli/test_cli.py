@@ -23,7 +23,7 @@ from command_line import Cli, FAILED, NOT_FOUND, OK, SIGN_IN, TABLE, UNAVAILABLE
 OTHER = "Another-Pass-2!"
 # Commands that other files drive.
 SHOWN = ("file", "session", "provider", "storage")
-ELSEWHERE = {**{f"{noun} show": "test_cli_verbs.py" for noun in SHOWN}, "convert": "test_setup_projects.py",
+ELSEWHERE = {**{f"{noun} show": "test_cli_verbs.py" for noun in SHOWN}, "convert": "test_convert.py",
              "agent": "test_agent_program.py", "repo edit": "test_cli_changes.py",
              "migrate": "test_migrate.py", "export": "test_migrate.py", "status": "test_cli_status.py",
              "package history": "test_docker_kinds.py",

@@ -2,7 +2,7 @@
 """`setup` and `convert` warn about any lock file that points elsewhere, also those of unknown tools."""
 import pytest
 
-from command_line import Cli
+from command_line import FAILED, OK, Cli
 
 OLD = "https://old.example"
 LOCKS = [
@@ -11,7 +11,7 @@ LOCKS = [
     ("pypi", "pip", "pixi.lock", "- pypi: URL/packages/ab/lib-1.0-py3-none-any.whl"),
     ("conda", "conda", "pixi.lock", "- conda: URL/main/noarch/lib-1.0-0.conda"),
     ("npm", "npm", "deno.lock", '{"npm": {"lib@1.0.0": {"tarball": "URL/lib/-/lib-1.0.0.tgz"}}}'),
-    ("npm", "npm", "frontend/package-lock.json", '{"resolved": "URL/lib/-/lib-1.0.0.tgz"}'),
+    ("npm", "npm", "frontend/package-lock.json", '{"resolved": "URL/lib/download/lib-1.0.0.tgz"}'),
     ("pypi", "pip", "requirements.lock", "--index-url URL/simple/"),
     ("pypi", "pip", "pylock.toml", 'sdist = { url = "URL/files/lib-1.0.tar.gz" }'),
     ("gem", "bundler", "Gemfile.next.lock", "GEM\n  remote: URL/\n"),
@@ -35,7 +35,7 @@ def test_a_lock_file_is_named_until_it_points_here(bench, project, kind, client,
     for url, is_named in (OLD, True), (f"http://127.0.0.1:{bench.node.port}/{proxy}", False):
         lock.write_text(text.replace("URL", url))
         for command in ("setup", client, proxy, "--force"), ("convert", proxy):
-            project(*command)
+            project(*command, code=FAILED if is_named and command[0] == "convert" else OK)
             assert project.err.count(f"{name} points to old.example") == is_named, project.err
         assert lock.read_text() == text.replace("URL", url)
 
@@ -53,5 +53,5 @@ def test_a_third_party_repository_converts_a_known_file_without_a_second_warning
     lock.write_text(f'{{"resolved": "{OLD}/lib/-/lib-1.0.0.tgz"}}')
     project("setup", "npm", inside)
     assert project.err.count(" points to ") == 1
-    project("convert", inside)
+    project("convert", inside, "--from", OLD)
     assert f"/{inside}/lib/-/lib-1.0.0.tgz" in lock.read_text()

@@ -224,7 +224,7 @@ REFUSED = {
         '{"repositories": [{}]}',
         "not an object",
     ),
-    "flow list": ("gem", "~/.gemrc", ":sources: [a]\n", "an inline value"),
+    "flow list": ("gem", "~/.gemrc", ":sources: [a] # mine\n", "an inline value"),
     "two documents": ("gem", "~/.gemrc", "a: 1\n---\nb: 2\n", "a single block-style mapping"),
     "other xml": ("mvn", "~/.m2/settings.xml", "<project/>", "root element"),
     "other login": ("curl", "~/.netrc", "machine 127.0.0.1 login ann password x\n", "different login"),
@@ -322,15 +322,10 @@ def test_odd_names_get_entries_of_their_own(admin, w):
     assert len(registries) == len(names) and all(re.fullmatch(r"[a-z][\w-]*", key) for key in registries)
 
 
-def test_a_command_of_the_client_renews_its_entry_or_leaves_it(w):
-    w.write("~/.gemrc", ":sources: []\n")
-    for _ in range(2):
-        w.run("pantera setup gem gem-own")
-    before = w.path("~/.gemrc").read_text()
-    assert before.count("/gem-own/") == 1
-    w.program("gem", "exit 1")
-    assert "gem failed" in w.run("pantera setup gem gem-own", status=1)
-    assert w.path("~/.gemrc").read_text() == before
+def test_a_command_of_the_client_that_fails_or_is_missing_is_named(w):
+    w.program("bundle", "exit 1")
+    assert "bundle failed" in w.run("pantera setup bundle gem-own", status=1)
+    w.path("~/bin/bundle").unlink()
     assert "not in PATH" in w.run("PATH=~/bin pantera setup bundle gem-own", status=1)
 
 

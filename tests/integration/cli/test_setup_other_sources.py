@@ -67,7 +67,7 @@ def test_only_the_hosted_urls_of_a_pubspec_are_converted(cli):
     (cli.folder / "pubspec.yaml").write_text(text.replace("URL", OLD))
     cli("setup", "dart", "pub")
     assert "pubspec.yaml points to old.example." in cli.err
-    cli("convert", "pub")
+    cli("convert", "pub", "--from", OLD)
     assert (cli.folder / "pubspec.yaml").read_text() == text.replace("URL", f"{cli.url}/pub")
 
 
@@ -97,7 +97,7 @@ def test_a_neighbour_on_the_same_host_is_another_registry(cli):
         lock.write_text(f'resolved "{neighbour}/npm/a/-/a-1.tgz"')
         cli("setup", "npm", "npm")
         assert "outside of /pantera" in cli.err
-        cli("convert", "npm")
+        cli("convert", "npm", "--from", neighbour)
         assert lock.read_text() == f'resolved "{here}/npm/a/-/a-1.tgz"'
         cli("setup", "npm", "npm")
         assert "warning" not in cli.err

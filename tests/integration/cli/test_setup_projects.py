@@ -59,12 +59,13 @@ class Project:
         self.cli("setup", client, "all")
         return re.findall(r"warning: .*`(.*)`", self.cli.err)
 
-    def convert(self, *set_up):
-        """Follows the warnings until none is left."""
+    def convert(self, *set_up, options=""):
+        """Follows the warnings until none is left, and no other registry."""
         conversions = self.set_up(*set_up)
         assert conversions
         for conversion in conversions:
-            self.run(conversion)
+            self.run(conversion.replace("convert all", f"convert all {options}") + " || true")
+        self.cli("convert", "all")
         self.set_up(*set_up)
         assert " points to " not in self.cli.err
 
@@ -132,7 +133,8 @@ def test_a_project_of_an_npm_client_is_converted(project, client, file, settings
     project.run(f"{program} install")
     if client == "yarn":  # The set-up must make Yarn 1 send its token.
         project.write(file, settings.format(f"{project.old.url}/npm/").replace("always-auth=true\n", ""))
-    project.convert({"berry": "yarn"}.get(client, client), "npm", "/npm")
+    project.convert({"berry": "yarn"}.get(client, client), "npm", "/npm",
+                    options=f"--from {project.old.url}/files")
     install = (f"rm -rf node_modules .yarn cache ~/.npm ~/.bun ~/.yarn ~/.cache ~/.local && "
                f"YARN_CACHE_FOLDER=cache {program} {FROZEN.get(client, 'install --frozen-lockfile')}")
     project.obeys_block(install, "npm:@acme/right")
@@ -345,11 +347,11 @@ def test_convert_replaces_only_the_addresses_of_registries(project, old, mark, l
         path, template = project.folder / name, mark + text.replace("\n", line_end)
         before, after = (template.replace("@ @", url).encode() for url in (old, proxy_url(project, kind)))
         path.write_bytes(before)
-        assert project.cli.json("convert", f"all-{kind}", "--dry-run")["converted"] == [name]
+        assert project.cli.json("convert", f"all-{kind}", "--from", old, "--dry-run")["converted"] == [name]
         assert path.read_bytes() == before
-        assert f"Converted {name}" in project.cli("convert", f"all-{kind}")
+        said = project.cli("convert", f"all-{kind}", "--from", old)
         assert path.read_bytes() == after
-        assert (project.folder / f"{name}.pantera-1.bak").read_bytes() == before
+        assert Path(re.search(f"Converted {name}. .* saved as (.*)\\.", said)[1]).read_bytes() == before
         assert project.cli.json("convert", f"all-{kind}")["converted"] == []
         path.unlink()
 
@@ -358,8 +360,7 @@ def test_convert_replaces_only_the_addresses_of_registries(project, old, mark, l
 def test_convert_fails_for_a_file_that_it_cannot_convert(project):
     proxy_url(project, "npm")
     lock, plain = project.folder / "package-lock.json", f'"{OLD}/a/-/a-1.tgz"'
-    cases = [(plain.encode("utf-16"), "UTF-16"), (plain.replace("/", "\\/").encode(), "still points"),
-             (b'"https://git.example/a/-/archive/a.tgz"', "still points to git.example"),
+    cases = [(plain.encode("utf-16"), "UTF-16"), (plain.replace("/", "\\/").encode(), "cannot convert"),
              (b'"resolved": "https://old.example/download/@a/b/1.0.0/abab"', "points to old.example"),
              (f"# a comment\r{plain}\r".encode(), "CR line endings")]
     for data, problem in cases:
@@ -370,10 +371,10 @@ def test_convert_fails_for_a_file_that_it_cannot_convert(project):
     project.cli("convert", "no-locks", code=FAILED)
 
 
-def test_a_script_can_go_on_to_the_command_that_convert_names(project):
+def test_convert_names_the_command_that_updates_a_lock_file(project):
     proxy_url(project, "pypi")
     project.write("uv.lock", f'source = {{ registry = "{OLD}/simple" }}\n')
-    project.cli("convert", "all-pypi")
+    project.cli("convert", "all-pypi", code=FAILED)
     assert "run `uv lock`" in project.cli.err
 
 

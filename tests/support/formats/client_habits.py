@@ -57,9 +57,6 @@ class Habits:
     def prepare(self, w):
         """Installs the program on the workstation `w`."""
 
-    def without_default_source(self, w):
-        """The set-up of a hosted repository keeps the default source, which the tests must not ask."""
-
     def package(self, w, package):
         raise NotImplementedError
 
@@ -134,9 +131,6 @@ class Pip(Habits):
         folder = script("python-clients")
         link(w, f"{folder}/pip", f"{folder}/twine")
         w.env |= {"PIP_TARGET": f"{w.home}/site", "PIP_DISABLE_PIP_VERSION_CHECK": "1"}
-
-    def without_default_source(self, w):
-        w.env["PIP_INDEX_URL"] = w.env["UV_DEFAULT_INDEX"] = w.project.as_uri()
 
     def package(self, w, package):
         w.path("dist").mkdir()
@@ -281,9 +275,6 @@ class Go(Habits):
     def prepare(self, w):
         w.env |= {"GOFLAGS": "-modcacherw", "GOTOOLCHAIN": "local"}
 
-    def without_default_source(self, w):
-        w.write("~/.config/go/env", "GOPROXY=off\n")
-
     def package(self, w, package):
         self.project(w, package)
         w.write("lib.go", "package lib\n")
@@ -355,9 +346,6 @@ class Gem(Habits):
     def prepare(self, w):
         w.env["GEM_HOME"] = f"{w.home}/gems"
 
-    def without_default_source(self, w):
-        w.write("~/.gemrc", ":sources: []\n")
-
     def package(self, w, package):
         w.write("package.file", gem(package, VERSION))
 
@@ -374,9 +362,6 @@ class Composer(Habits):
 
     def prepare(self, w):
         w.env |= {"COMPOSER_ALLOW_SUPERUSER": "1", "COMPOSER_NO_AUDIT": "1"}
-
-    def without_default_source(self, w):
-        w.write("~/.config/composer/config.json", '{"repositories": {"packagist": false}}')
 
     def package(self, w, package):
         w.write("composer.json", json.dumps({"name": self.name(package)}))

@@ -72,7 +72,6 @@ class Trial:
         self.habits.prepare(w)
         w.env |= self.habits.behind_proxy if role == "proxy" else {}
         if role == "theirs":
-            self.habits.without_default_source(w)
             sign_in = f"PANTERA_USER_PASS='{PASSWORD}' PANTERA_URL=http://127.0.0.1:{admin.node.api_port}"
             w.run(f"{sign_in} pantera setup {self.client} {repo} {'--publish' * (purpose == 'publish')}")
         else:

@@ -262,7 +262,7 @@ def test_the_lines_of_setup_run_last(cran, tmp_path, own):
     own = f'options(repos = c(CRAN = "https://cran.example.com"))\n{own}'
     profile = w.write("~/.Rprofile", own)
     w.run(f"pantera setup r {cran.group}; pantera setup r {cran.hosted}")
-    assert repositories() == [f"http://127.0.0.1:{node.port}/{repo}" for repo in (cran.hosted, cran.group)]
+    assert repositories() == [f"http://127.0.0.1:{node.port}/{cran.group}"]
     ours = profile.read_text().removeprefix(own)
     profile.write_text(own + ours + own)
     w.run(f"pantera setup r {cran.group}")

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The registries that clients' files name, and which of them a repository can replace. */
+#ifndef SRC_CLI_SETUP_SOURCES_H
+#define SRC_CLI_SETUP_SOURCES_H
+
+#include "src/cli/cli.h"
+
+/* --- sources.c --- */
+
+struct sources;
+
+/* `answer` is that of GET .../setup. */
+struct sources *sources_of(struct cli *cli, const json_t *answer);
+/* The format's [project] in setup.toml, or NULL. */
+const json_t *project_rules(struct arena *a, const json_t *table, const json_t *answer);
+/* The next URL of `text` from `*at` on, without its credentials, or NULL. Moves `*at` to its end. */
+const char *source_url_next(struct arena *a, const char *text, const char **at);
+bool source_is_here(const struct sources *s, const char *url); /* any URL of this server */
+/* True for the built-in registry of the format's clients. It may run those clients. */
+bool source_is_public(struct sources *s, const char *url);
+/* True if the repository has the packages of this registry, or if --from says so. */
+bool source_is_served(struct sources *s, const char *url);
+
+/* --- rewrite.c --- */
+
+struct rewriting {
+    struct arena *arena;
+    struct sources *sources;
+    json_t *unserved; /* {url_source: URL} of the other registries that a rule has left alone */
+};
+
+const char *rewrite_apply(const struct rewriting *r, const json_t *rule, const char *text);
+
+/* --- leftovers.c --- */
+
+/* Both objects have hosts as keys. */
+struct leftovers {
+    json_t *registries;
+    json_t *direct; /* of Git and URL dependencies */
+};
+
+json_t *leftovers_checks(struct arena *a, const json_t *answer);   /* those of the format, ready to use */
+json_t *leftovers_patterns(struct arena *a, const json_t *checks); /* of the files that they know */
+/* Adds where the text leads besides this server. False: no check knows this kind of file. */
+bool leftovers_find(struct arena *a, const struct sources *s, const json_t *checks, const char *path,
+                    const char *text, const struct leftovers *found);
+
+#endif
