@@ -7,6 +7,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url.h"
 #include "src/formats/cran/cran.h"
 
 /* --- fields --- */
@@ -164,11 +165,19 @@ const char *cran_record_damage(struct arena *a, const char *record)
 
 /* --- entries of PACKAGES --- */
 
-/* R appends Path and File to the folder's URL. NULL: the entry has neither. */
+static bool is_location(const struct cran_field *f)
+{
+    return cran_field_is(f, "Path") || cran_field_is(f, "File") || cran_field_is(f, "DownloadURL");
+}
+
+/* pak prefers DownloadURL, and R appends Path and File to the folder's URL. NULL: the entry has none. */
 static const char *url_of(struct arena *a, const char *record, const struct cran_path *p)
 {
     const char *path = cran_record_value(a, record, "Path"), *file = cran_record_value(a, record, "File");
+    const char *url = cran_record_value(a, record, "DownloadURL");
 
+    if (url && url_is_web(url))
+        return url;
     if (!path && !file)
         return NULL;
     const char *folder = path && *path ? arena_printf(a, "./%s/", path) : "./";
@@ -194,8 +203,8 @@ static int64_t published_ms(struct arena *a, const char *record)
     return rfc3339_ms(text);
 }
 
-/* Without Path and File, clients request every file as FOLDER/PACKAGE_VERSION.SUFFIX. Some ignore these
- * fields anyway, and no entry can then send a client to the file of another package. */
+/* Without a location, clients request every file as FOLDER/PACKAGE_VERSION.SUFFIX. No entry can then send
+ * them to another server, or to the file of another package. */
 static struct strbuf text_of(struct arena *a, const char *record)
 {
     struct strbuf text = strbuf_in(a);
@@ -205,7 +214,7 @@ static struct strbuf text_of(struct arena *a, const char *record)
             cran_field_is(&f, "Depends") ? cran_dependencies_canonical(a, cran_field_value(a, &f)) : NULL;
         if (depends)
             strbuf_printf(&text, "Depends: %s\n", depends);
-        else if (!cran_field_is(&f, "Path") && !cran_field_is(&f, "File"))
+        else if (!is_location(&f))
             strbuf_add(&text, f.begin, (size_t)(f.end - f.begin));
     }
     strbuf_puts(&text, text_has_suffix(text.text, "\n") ? "\n" : "\n\n");

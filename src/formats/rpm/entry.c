@@ -18,6 +18,7 @@ struct fields {
     const char *name, *architecture, *epoch, *version, *release;
     const char *href, *base, *checksum;
     long long size, seconds;
+    unsigned locations; /* A second one could send dnf to another server. */
 };
 
 static const char *attribute(struct fields *f, const char *const *attributes, const char *name)
@@ -30,6 +31,7 @@ static void on_open(void *arg, const char *path, const char *const *attributes)
 {
     struct fields *f = arg;
 
+    f->locations += text_has_suffix(path, "/location");
     if (strcmp(path, "package") == 0) {
         f->name = attribute(f, attributes, "name");
         f->architecture = attribute(f, attributes, "arch");
@@ -156,7 +158,7 @@ static const char *package_tag_next(const char *at)
 bool rpm_entry_next(struct arena *a, const char *index, const char **at, struct suite_entry *ret)
 {
     const char *begin = tag_find(*at, NULL, "<package");
-    struct fields f = { a, "", "", "", "", "", "", "", "", 0, 0 };
+    struct fields f = { a, "", "", "", "", "", "", "", "", 0, 0, 0 };
     const struct xml_reader reader = {
         .on_open = on_open, .on_close = on_close, .arg = &f, .text_limit = MIB(16)
     };
@@ -174,7 +176,8 @@ bool rpm_entry_next(struct arena *a, const char *index, const char **at, struct 
     if (xml_read(ret->text, ret->size, &reader, &why))
         *ret = (struct suite_entry){ .damage = arena_printf(a, "'%.60s' is %s", f.name, why.text) };
     else if (!is_token(f.name) || !is_token(f.version) || (*f.release && !is_token(f.release)) ||
-             f.epoch[strspn(f.epoch, "0123456789")] || (strcmp(index, "primary") == 0 && !*f.href))
+             f.epoch[strspn(f.epoch, "0123456789")] || f.locations > 1 ||
+             (strcmp(index, "primary") == 0 && !*f.href))
         *ret = (struct suite_entry){
             .damage =
                 arena_printf(a, "package '%.60s' has a missing or invalid name, version or location", f.name)

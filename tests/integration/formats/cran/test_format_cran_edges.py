@@ -133,6 +133,13 @@ def test_path_and_file_are_followed_upstream_and_hidden_from_clients(cran):
     cran.get(cran.proxy, "src/contrib/build.tar.gz", 404)
 
 
+def test_a_download_url_is_followed_upstream_and_hidden_from_clients(cran):
+    offer_index(cran, f"Package: lib\nVersion: 1.0\nDownloadURL: {cran.up.url}/releases/7.tar.gz\n")
+    offer(cran, "releases/7.tar.gz", package("lib", "1.0"))
+    assert [set(entry) for entry in entries(cran.get(cran.proxy, INDEX).body)] == [{"Package", "Version"}]
+    assert cran.get(cran.proxy, "src/contrib/lib_1.0.tar.gz").body == package("lib", "1.0")
+
+
 def test_an_upstream_can_have_only_a_plain_index_in_a_deeper_folder(cran):
     cran.configure_proxy(cooldown=WEEK)
     old, young = "Package: old\r\nVersion: 1.0\r\n", "Package: young\r\nVersion: 1.0"
