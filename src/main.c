@@ -39,6 +39,7 @@
 #include "pantera/registry/owner.h"
 #include "pantera/registry/parts.h"
 #include "pantera/sandbox.h"
+#include "pantera/sign/distributions.h"
 #include "pantera/upstream.h"
 #include "pantera/worker/periodic.h"
 #include "src/allow_upstreams.h"
@@ -631,6 +632,8 @@ static bool config_apply(const struct config *config)
         return false;
     }
     client_trust(config->http_ca_file);
+    for (size_t i = 0; format_at(i); i++)
+        distributions_load(format_at(i)->rules.distributions);
     return resources_apply(config);
 }
 

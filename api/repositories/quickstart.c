@@ -14,6 +14,7 @@
 #include "pantera/base/typed.h"
 #include "pantera/format/clients.h"
 #include "pantera/meta/repositories/preset.h"
+#include "pantera/sign/distributions.h"
 #include "pantera/worker/address.h"
 
 struct quickstart { /* in the request's arena */
@@ -21,7 +22,7 @@ struct quickstart { /* in the request's arena */
     const char *group, *hosted, *proxy, *storage;
     json_t *remotes; /* NULL: the proxy exists, and the request names no upstream */
     json_t *report;  /* of the test of the remotes */
-    bool force;
+    bool force, trusts_http, has_proxy;
 };
 
 static const char *default_name(struct arena *a, const struct format *format)
@@ -118,11 +119,17 @@ static enum err quickstart_read(struct http_request *req, json_t *body, struct q
     q->storage = *storage ? storage : "default";
     q->remotes = json_object_get(body, "remotes");
     q->force = json_is_true(json_object_get(body, "force"));
+    q->trusts_http = json_flag_at(body, "trust_http");
+    q->has_proxy = repository_get(worker_of(req)->reader, a, q->proxy, &proxy) == OK;
+    if (q->trusts_http && !q->format->rules.signs_again)
+        return fail_input(why, "trust_http", "'trust_http' has no effect for %s", q->format->name);
     if ((e = names_check(req, q, why)) || (*preset && (e = preset_read(req, q, preset, why))))
         return e;
+    if (q->remotes && (e = remotes_understand(a, q->remotes, why)))
+        return e;
     if (q->remotes)
-        return (e = remotes_understand(a, q->remotes, why)) ? e : loops_check(req, q, why);
-    if (repository_get(worker_of(req)->reader, a, q->proxy, &proxy))
+        return (e = public_keys_check(q->format, q->remotes, why)) ? e : loops_check(req, q, why);
+    if (!q->has_proxy)
         return fail_input(why, "remotes", "a new proxy requires an upstream; specify 'remotes' or 'preset'");
     return OK;
 }
@@ -159,11 +166,24 @@ static void create(struct http_request *req)
     json_t *proxy = json_pack("{s:s, s:O*}", "storage", q->storage, "remotes", q->remotes);
     json_t *group = json_pack("{s:[s, s], s:s}", "members", q->hosted, q->proxy, "upload_to", q->hosted);
 
+    if (q->trusts_http)
+        json_object_set_new(proxy, "trust_http", json_true());
     api_propose(req, "repo.quickstart",
                 json_pack("{s:s, s:[o, o, o]}", "name", q->group, "puts",
                           put_args(req, q->hosted, "", hosted), put_args(req, q->proxy, "-proxy", proxy),
                           put_args(req, q->group, "-group", group)),
                 on_created);
+}
+
+/* Clients will trust the group's signature instead of the mirror's, so the proxy must verify that one. A
+ * distribution's mirror gets the keys that this machine has. False: the remote needs a key and has none. */
+static bool key_ensure(struct arena *a, const struct quickstart *q, json_t *remote, const json_t *result)
+{
+    if (!json_flag_at(result, "needs_key") || json_object_get(remote, "public_key") || q->trusts_http ||
+        q->has_proxy)
+        return true;
+    const char *keys = distributions_keys(a, q->format->rules.distributions, json_get_text(remote, "url"));
+    return *keys && json_object_set_new(remote, "public_key", json_string(keys)) == 0;
 }
 
 static void on_tested(struct http_request *req, json_t *report)
@@ -179,6 +199,14 @@ static void on_tested(struct http_request *req, json_t *report)
             return;
         }
         json_object_set(json_array_get(q->remotes, i), "url", json_object_get(result, "url"));
+        if (!key_ensure(&req->arena, q, json_array_get(q->remotes, i), result)) {
+            reply_fail_input(req, "remotes",
+                             "%.80s uses plain HTTP. Use https, or provide the key that signs it with "
+                             "--remote-key FILE (public_key), or skip verification with --trust-http "
+                             "(trust_http)",
+                             json_get_text(result, "url"));
+            return;
+        }
     }
     q->report = report;
     if (remotes_understand(&req->arena, q->remotes, &why)) /* corrections can make two remotes equal */

@@ -107,6 +107,8 @@ static void on_result(const struct trial_result *result, void *arg)
         json_in(a, json_pack("{s:s, s:b, s:s, s:s*, s:o}", "url", result->url, "corrected", corrected,
                              "status", status_name(result), "problem", trial_problem_name(result->problem),
                              "message", json_text_foreign(message, strlen(message))));
+    if (result->needs_key)
+        json_object_set_new(one->result, "needs_key", json_true());
     test_leave(one->test);
 }
 

@@ -140,7 +140,7 @@ void repositories_get(struct http_request *req)
     reply_json(req, 200, json_pack("{s:o}", "repo", brief));
 }
 
-static enum err public_keys_check(const struct format *format, const json_t *remotes, struct why *why)
+enum err public_keys_check(const struct format *format, const json_t *remotes, struct why *why)
 {
     const json_t *remote;
     bool is_pem = format->suite && format->suite->has_pem_keys;

@@ -30,5 +30,7 @@ enum err repository_body_check(struct arena *a, const json_t *body, const char *
 /* deletions.c: the same for undoing and purging. */
 bool deletions_undo_admits(struct http_request *req);
 bool deletions_purge_admits(struct http_request *req);
+/* BAD_REQUEST: a remote has a `public_key` that the format cannot use. */
+enum err public_keys_check(const struct format *format, const json_t *remotes, struct why *why);
 
 #endif

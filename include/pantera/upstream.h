@@ -117,6 +117,7 @@ struct upstream_request {
      * may_move: a temporary redirect has stated none. */
     int64_t lifetime_ms;
     bool may_move;
+    bool is_exposed;       /* Set in on_head too: a hop has crossed a public network without TLS. */
     bool varies_by_accept; /* Set in on_head too: Vary says so, in the answer or in a redirect. */
     /* REFUSED with 401 or 403, and wrong credentials are not the reason: none were sent, the token service
      * has accepted them, or the remote has refuses_unknown. Many registries answer so for names that they

@@ -9,6 +9,7 @@
 #include "pantera/packages/package.h"
 #include "pantera/packages/unknown.h"
 #include "pantera/registry/admit.h"
+#include "pantera/registry/exposure.h"
 #include "pantera/registry/recall.h"
 
 const char *package_hosted(struct arena *a, const char *path, const char *package)
@@ -69,6 +70,16 @@ static void merge(const struct document_request *q, struct releases *all, const 
             releases_add(all, &recalled);
 }
 
+/* These formats cannot verify an upstream's signature, so ours relies on the connection. */
+static enum err signable_check(const struct document_source *s, struct why *why)
+{
+    bool is_exposed = s->is_exposed;
+
+    for (unsigned i = 0; i < s->part_count; i++)
+        is_exposed = is_exposed || s->parts[i].is_exposed;
+    return is_exposed ? exposure_reject(s, false, why) : OK;
+}
+
 enum err package_compose(const struct document_request *q, const struct document_source *sources,
                          unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
 {
@@ -81,8 +92,8 @@ enum err package_compose(const struct document_request *q, const struct document
         if (q->kind->read_fields && sources[i].proxied && sources[i].kind == q->kind)
             q->kind->read_fields(&unknown, &sources[i]);
     for (unsigned i = 0; i < count; i++) {
-        enum err e = source_read(&sources[i], q, &one, why);
-        if (e)
+        enum err e = q->kind->is_signed ? signable_check(&sources[i], why) : OK;
+        if (e || (e = source_read(&sources[i], q, &one, why)))
             return e;
         merge(q, &all, &sources[i], &one, &last, &unknown);
     }

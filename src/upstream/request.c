@@ -262,9 +262,18 @@ static void caching_note(struct upstream_private *p)
         r->lifetime_ms = lifetime_ms;
 }
 
+/* A request that begins at another server has its URL from the remote, so it is no safer than that. */
+static bool hop_is_exposed(const struct upstream_private *p)
+{
+    if (p->led && p->hops == 0 && p->near == NEAR_NONE && strncmp(p->origin, "http:", strlen("http:")) == 0)
+        return true;
+    return !p->url.secure && p->call.near == NEAR_NONE;
+}
+
 static void on_head(struct client_request *call)
 {
     struct upstream_private *p = call->arg;
+    p->request->is_exposed |= hop_is_exposed(p);
     if (signin_challenged(p)) {
         p->next_step = STEP_TOKEN;
     } else if (request_is_redirected(p)) {
@@ -652,7 +661,7 @@ enum err upstream_submit(struct upstream *u, struct upstream_request *r, struct 
     copy_inputs(p);
     r->priv = p;
     r->lifetime_ms = LIFETIME_UNKNOWN;
-    r->may_move = r->varies_by_accept = false;
+    r->may_move = r->is_exposed = r->varies_by_accept = false;
     r->status = 0;
     r->length = -1;
     r->url = p->url.text;

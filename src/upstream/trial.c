@@ -4,7 +4,9 @@
  * time, until a response has the expected content. Otherwise it reports the most informative failure, which
  * is the highest in enum trial_problem. A *brief* trial makes only one request, to the given URL.
  *
- *   index_fetch → on_data keeps the *head*, the first 64 KiB → on_done → index_fetch again, or trial_end */
+ *   index_fetch → on_data keeps the *head*, the first 64 KiB → on_done → index_fetch again, or trial_end
+ *
+ * After it has found an index over plain HTTP, it also looks for an optional signature. */
 #include "pantera/upstream/trial.h"
 
 #include <ctype.h>
@@ -33,6 +35,8 @@ struct trial {
     struct upstream_remote remote;              /* with the candidate's URL */
     struct upstream_request request;
     bool has_read_enough; /* we canceled the request */
+    bool is_exposed;      /* one of the requests was */
+    bool has_signature;
     uint64_t until_ms;
     uv_timer_t deadline; /* of a brief trial */
     struct trial_result result;
@@ -251,6 +255,19 @@ static void on_deadline(uv_timer_t *deadline)
         upstream_cancel(&t->request);
 }
 
+static bool is_plain_http(const struct trial *t)
+{
+    return strncasecmp(t->order.remote->url, "http:", strlen("http:")) == 0;
+}
+
+static bool needs_key(const struct trial *t)
+{
+    const struct upstream_layout *layout = t->order.layout;
+
+    return is_plain_http(t) &&
+           (layout->is_always_signed || (layout->signature_path && (t->has_signature || t->is_exposed)));
+}
+
 static void trial_end(struct trial *t)
 {
     if (!t->result.message)
@@ -259,6 +276,7 @@ static void trial_end(struct trial *t)
             .url = t->order.remote->url,
             .message = arena_printf(&t->arena, "%s is responding too slowly", t->order.remote->url),
         };
+    t->result.needs_key = needs_key(t);
     t->order.done(&t->result, t->order.arg);
     arena_release(&t->arena);
     uv_close((uv_handle_t *)&t->deadline, on_closed);
@@ -276,6 +294,23 @@ static bool trial_advance(struct trial *t, enum trial_problem problem)
 }
 
 static void index_fetch(struct trial *t);
+static enum err file_fetch(struct trial *t, const char *path, void (*done)(struct upstream_request *r));
+
+static void on_signature_done(struct upstream_request *r)
+{
+    struct trial *t = r->arg;
+
+    t->has_signature = r->outcome == UPSTREAM_OK && t->head_size > 0 && !head_is_html(t);
+    trial_end(t);
+}
+
+/* False: no request has begun. */
+static bool signature_fetch(struct trial *t)
+{
+    const char *path = t->order.layout->signature_path;
+
+    return path && is_plain_http(t) && !t->order.is_brief && file_fetch(t, path, on_signature_done) == OK;
+}
 
 static void on_done(struct upstream_request *r)
 {
@@ -283,11 +318,12 @@ static void on_done(struct upstream_request *r)
     enum trial_problem problem = problem_of(t);
     bool is_final = t->order.is_brief || !problem || problem >= TRIAL_UNREACHABLE;
 
+    t->is_exposed = t->is_exposed || r->is_exposed;
     if (is_final || (!t->candidates[t->candidate].is_guess && problem > t->result.problem))
         result_set(t, problem);
     if (!is_final && trial_advance(t, problem) && clock_mono_ms() < t->until_ms)
         index_fetch(t);
-    else
+    else if (problem || !signature_fetch(t))
         trial_end(t);
 }
 
@@ -306,9 +342,9 @@ static bool on_data(struct upstream_request *r, const void *data, size_t size)
     return true;
 }
 
-static void index_fetch(struct trial *t)
+static enum err file_fetch(struct trial *t, const char *path, void (*done)(struct upstream_request *r))
 {
-    const char *url = t->candidates[t->candidate].url, *path = index_of(t)->path;
+    const char *url = t->candidates[t->candidate].url;
 
     t->remote = *t->order.remote;
     if (t->order.secret_is_stored && url != t->remote.url)
@@ -321,9 +357,14 @@ static void index_fetch(struct trial *t)
                                             .path = *path ? path : "/",
                                             .takes_no_content = true,
                                             .on_data = on_data,
-                                            .on_done = on_done,
+                                            .on_done = done,
                                             .arg = t };
-    if (upstream_submit(t->upstream, &t->request, &t->request.why)) {
+    return upstream_submit(t->upstream, &t->request, &t->request.why);
+}
+
+static void index_fetch(struct trial *t)
+{
+    if (file_fetch(t, index_of(t)->path, on_done) != OK) {
         result_set(t, TRIAL_UNREACHABLE);
         trial_end(t);
     }

@@ -36,8 +36,11 @@ def test_the_test_finds_an_index_and_names_a_wrong_token(place, kind):
 @every_format
 def test_one_address_installs_and_publishes(place, kind):
     (hosted, url), package = upstream(place, kind), kind.packages[0]
-    made = place.admin.must("POST", "/quickstart",
-                            {"format": kind.name, "remotes": [{"url": url, "token": place.api_token}]})
+    body = {"format": kind.name, "remotes": [{"url": url, "token": place.api_token}]}
+    if kind.name in ("apk", "deb", "rpm"):
+        key = "key.rsa.pub" if kind.name == "apk" else "key.asc"
+        body["remotes"][0]["public_key"] = place.admin.repo("GET", f"/{hosted}/{key}").body.decode()
+    made = place.admin.must("POST", "/quickstart", body)
     assert made["created"] == [made["hosted"], made["proxy"], made["group"]]
     assert kind.download(place.admin, made["group"], kind.proxied(hosted, package), "1.0.0").status == 200
     assert kind.publish(place.admin, made["group"], package, "1.1.0").status < 300

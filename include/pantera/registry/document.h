@@ -181,7 +181,8 @@ struct document_source {
     bool in_file; /* only for kinds that are `streamed`: document_input reads both */
     int fd;
     const char *content_type, *url;    /* of upstream's answer; `url`: after redirects */
-    const char *public_key;            /* of the remote that gave the bytes; or NULL */
+    const char *public_key;            /* the keys of which one must have signed the bytes; or NULL */
+    bool is_exposed;                   /* They may have been changed on their way (exposure.h). */
     bool is_absent;                    /* an optional part that the repository lacks */
     int64_t modified_ms;               /* Last-Modified of upstream's answer; 0: it had none */
     const struct policy_view *policy;  /* NULL: nothing can be blocked */

@@ -22,6 +22,9 @@ struct response {
     struct arena *arena;   /* NULL on the loop */
     const char *copy_type; /* the content type of the proxy's copy; NULL: it has no copy */
     bool copy_has_bytes, was_absent, has_next_remote;
+    /* For label.h: what a file must be. NULL: its label is not compared. */
+    const char *wanted_package, *wanted_version;
+    bool has_checksum; /* Upstream's own checksum will show any damage, so only the label matters. */
 };
 
 #endif

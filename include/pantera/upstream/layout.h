@@ -20,6 +20,10 @@ struct upstream_layout {
     const char *surplus[LAYOUT_TEXTS]; /* segments that people copy along: the URL ends before them */
     bool may_lack_indexes;             /* a registry can work without any of `indexes` */
     bool may_refuse_anonymous;         /* also a public registry can answer 401 there */
+    /* For formats whose indexes have OpenPGP or RSA signatures. Either clients always demand one, or it is
+     * optional and has a well-known path. */
+    bool is_always_signed;
+    const char *signature_path;
 };
 
 #endif

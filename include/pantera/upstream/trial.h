@@ -29,6 +29,7 @@ const char *trial_problem_name(enum trial_problem problem); /* "not_found", ...;
 struct trial_result {
     enum trial_problem problem;
     bool uncertain;      /* in spite of the problem, a proxy may work */
+    bool needs_key;      /* It uses plain HTTP, and has a signature or is on a public network. */
     const char *url;     /* to use for the remote: the given one, or a correction */
     const char *message; /* may contain text from the remote, also invalid UTF-8 */
 };

@@ -169,6 +169,10 @@ static int update(struct cli *cli, const char *name, json_t *keys, const json_t 
         patch.headers[0] = arena_printf(&cli->arena, "If-Match: %s", etag);
     if (cli_option(cli, "remote"))
         remotes_complete(json_object_get(keys, "remotes"), stored);
+    else if (cli_option(cli, "remote-key") && !json_object_get(keys, "remotes"))
+        json_object_set(keys, "remotes", json_object_get(stored, "remotes"));
+    if (!remotes_key_add(cli, json_object_get(keys, "remotes")))
+        return CLI_USAGE;
     bool is_offline = json_flag_at(json_object_get(keys, "offline") ? keys : stored, "offline");
     return save(cli, patch, keys, name, is_offline);
 }
@@ -188,6 +192,8 @@ int cli_repo_create(struct cli *cli, int argc, char **argv)
         return CLI_UNAVAILABLE;
     if (stored && !replaces) {
         code = update(cli, argv[0], repo, stored, NULL);
+    } else if (!remotes_key_add(cli, json_object_get(repo, "remotes"))) {
+        return CLI_USAGE;
     } else {
         request.headers[0] = replaces ? NULL : "If-None-Match: *";
         nulls_drop(repo);
@@ -243,7 +249,7 @@ int cli_repo_edit(struct cli *cli, int argc, char **argv)
 
     if (!keys)
         return CLI_USAGE;
-    if (json_object_size(keys) == 0 && !edits_members) {
+    if (json_object_size(keys) == 0 && !edits_members && !cli_option(cli, "remote-key")) {
         cli_say("specify what to change, such as --set quota=10GB; see `pantera help repo edit`");
         return CLI_USAGE;
     }

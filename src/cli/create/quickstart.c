@@ -7,6 +7,7 @@
 #include "pantera/base/text.h"
 #include "pantera/format.h"
 #include "pantera/format/clients.h"
+#include "pantera/sign/distributions.h"
 #include "src/cli/create/registries.h"
 #include "src/cli/create/remotes.h"
 #include "src/cli/import/import.h"
@@ -66,6 +67,25 @@ static bool upstream_find(struct cli *cli, const struct format *known, json_t *b
     return false;
 }
 
+/* The server may run in a container without keyrings, so a distribution's mirror gets this machine's. */
+static void distribution_keys_add(struct cli *cli, const struct format *known, const json_t *body)
+{
+    json_t *remote;
+    size_t i;
+
+    distributions_load(known->rules.distributions);
+    json_array_foreach (json_object_get(body, "remotes"), i, remote) {
+        const char *url = json_get_text(remote, "url");
+        const char *keys = distributions_keys(&cli->arena, known->rules.distributions, url);
+        if (!*keys || strncasecmp(url, "http:", strlen("http:")) != 0)
+            continue;
+        cli_say("Using this machine's distribution keys to verify %s. If someone else signs it, run `pantera "
+                "repo edit PROXY --remote-key FILE`.",
+                url);
+        json_object_set_new(remote, "public_key", json_string(keys));
+    }
+}
+
 /* The body of POST /quickstart. NULL: the error was printed. */
 static json_t *request_of(struct cli *cli, const char *format)
 {
@@ -80,9 +100,14 @@ static json_t *request_of(struct cli *cli, const char *format)
                                           "remotes", remotes, "force", cli_option(cli, "force") != NULL));
     /* The server names the formats if it does not know this one. After a first run, the local client uses the
      * group, so a second run must not ask it again. */
-    if (remotes || preset || !known || proxy_exists(cli, name ? name : format))
-        return body;
-    return upstream_find(cli, known, body) ? body : NULL;
+    if (!remotes && !preset && known && !proxy_exists(cli, name ? name : format) &&
+        !upstream_find(cli, known, body))
+        return NULL;
+    if (cli_option(cli, "trust-http"))
+        json_object_set_new(body, "trust_http", json_true());
+    else if (known && !cli_option(cli, "remote-key"))
+        distribution_keys_add(cli, known, body);
+    return remotes_key_add(cli, json_object_get(body, "remotes")) ? body : NULL;
 }
 
 /* --- afterwards --- */

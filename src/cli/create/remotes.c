@@ -64,8 +64,7 @@ static bool credentials_add(struct cli *cli, json_t *remotes)
     return true;
 }
 
-/* Mirrors of one archive share its key. */
-static bool public_key_add(struct cli *cli, json_t *remotes)
+bool remotes_key_add(struct cli *cli, json_t *remotes)
 {
     const char *path = cli_option(cli, "remote-key");
     size_t size = 0, i;
@@ -74,8 +73,9 @@ static bool public_key_add(struct cli *cli, json_t *remotes)
 
     if (path &&
         (!text || !(strstr(text, "-----BEGIN PGP PUBLIC KEY") || strstr(text, "-----BEGIN PUBLIC KEY")))) {
-        cli_say("--remote-key requires --remote and a readable file with an armored public key. To convert a "
-                "binary keyring, run: gpg --no-default-keyring --keyring FILE --export --armor");
+        cli_say(
+            "--remote-key requires an upstream and a readable file with an armored public key. To convert "
+            "a binary keyring, run: gpg --no-default-keyring --keyring FILE --export --armor");
         return false;
     }
     json_array_foreach (remotes, i, remote)
@@ -92,5 +92,5 @@ bool remotes_from_options(struct cli *cli, json_t **ret)
     *ret = urls ? json_in(&cli->arena, json_array()) : NULL;
     json_array_foreach (urls, i, url)
         json_array_append_new(*ret, remote_of(&cli->arena, json_string_value(url)));
-    return public_key_add(cli, *ret) && credentials_add(cli, *ret);
+    return credentials_add(cli, *ret);
 }

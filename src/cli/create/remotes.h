@@ -8,5 +8,8 @@
 /* Reads --remote, --remote-user and --remote-token. *ret is NULL without --remote. False: the error was
  * printed. */
 bool remotes_from_options(struct cli *cli, json_t **ret);
+/* Gives all remotes the key of --remote-key, because mirrors of one archive share it. False: the error was
+ * printed. */
+bool remotes_key_add(struct cli *cli, json_t *remotes);
 
 #endif

@@ -9,7 +9,9 @@
 #include "pantera/archive/stream.h"
 #include "pantera/format.h"
 #include "pantera/reply.h"
+#include "pantera/sign/distributions.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/labels.h"
 #include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 
@@ -81,6 +83,16 @@ static enum err apk_validate(const struct response *r, struct why *why)
     return apk_index_check(&r->body, why);
 }
 
+static const struct package_label labels[] = {
+    { "*.apk", ".PKGINFO", label_from_lines, "pkgname", "pkgver" },
+    { 0 },
+};
+
+static const struct distribution distributions[] = {
+    { "alpine", "apk/keys/alpine-devel@*.pub" },
+    { 0 },
+};
+
 const struct format apk_format = {
     .name = "apk",
     .clients = &apk_clients,
@@ -88,6 +100,9 @@ const struct format apk_format = {
     .rules.variant = variant_apk,
     .rules.model = &apk_model,
     .rules.validate = apk_validate,
+    .rules.signs_again = true,
+    .rules.distributions = distributions,
+    .rules.labels = labels,
     .rules.searches_stored_indexes = true,
     .rules.notation = &apk_notation,
     .rules.whole_indexes = true,

@@ -9,6 +9,7 @@
 #include "pantera/format.h"
 #include "pantera/reply.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/labels.h"
 #include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 
@@ -140,6 +141,12 @@ static enum err conda_validate(const struct response *r, struct why *why)
     return response_first(r) == '{' || response_is_text(r) ? validate_json(r, why) : validate_archive(r, why);
 }
 
+static const struct package_label labels[] = {
+    { "*.tar.bz2", "info/index.json", label_from_json, "name", "version" },
+    { "*.conda", "info/index.json", label_from_json, "name", "version", .inner = "info-*" },
+    { 0 },
+};
+
 const struct format conda_format = {
     .name = "conda",
     .clients = &conda_clients,
@@ -148,6 +155,7 @@ const struct format conda_format = {
     .rules.is_unknown_to_scanners = true,
     .rules.model = &conda_model,
     .rules.validate = conda_validate,
+    .rules.labels = labels,
     .rules.notation = &conda_notation,
     .rules.package_key = lower_case_key,
     .rules.version_compare = conda_version_compare,

@@ -9,6 +9,7 @@
 #include "pantera/format.h"
 #include "pantera/reply.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/labels.h"
 #include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 
@@ -126,6 +127,11 @@ static enum err cran_validate(const struct response *r, struct why *why)
     return validate_text(r, why);
 }
 
+static const struct package_label labels[] = {
+    { "*", "*/DESCRIPTION", label_from_lines, "Package", "Version" },
+    { 0 },
+};
+
 const struct format cran_format = {
     .name = "cran",
     .clients = &cran_clients,
@@ -133,6 +139,7 @@ const struct format cran_format = {
     .rules.variant = variant_cran,
     .rules.model = &cran_model,
     .rules.validate = cran_validate,
+    .rules.labels = labels,
     .rules.notation = &cran_notation,
     .rules.version_compare = cran_version_compare,
     .rules.version_key = cran_version_key,

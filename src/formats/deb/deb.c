@@ -14,6 +14,7 @@
 #include "pantera/http/agent.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/reply.h"
+#include "pantera/sign/distributions.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
@@ -190,6 +191,12 @@ static enum err deb_validate(const struct response *r, struct why *why)
     return r->body.kind && r->body.kind->content ? validate_text(r, why) : validate_mixed_format(r, why);
 }
 
+static const struct distribution distributions[] = {
+    { "debian", "keyrings/debian-archive-keyring.gpg" },
+    { "ubuntu", "keyrings/ubuntu-archive-keyring.gpg" },
+    { 0 },
+};
+
 const struct format deb_format = {
     .name = "deb",
     .clients = &deb_clients,
@@ -197,6 +204,8 @@ const struct format deb_format = {
     .rules.variant = variant_deb,
     .rules.model = &deb_model,
     .rules.validate = deb_validate,
+    .rules.signs_again = true,
+    .rules.distributions = distributions,
     .rules.searches_stored_indexes = true,
     .rules.notation = &deb_notation,
     .rules.package_key = lower_case_key,

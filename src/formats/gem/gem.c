@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "pantera/archive.h"
 #include "pantera/auth/account.h"
 #include "pantera/auth/trust.h"
 #include "pantera/base/clock.h"
@@ -17,6 +18,7 @@
 #include "pantera/registry/denied.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/labels.h"
 #include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 
@@ -411,6 +413,23 @@ static const struct account_route account_routes[] = {
     { 0 },
 };
 
+static json_t *label_from_packed_yaml(struct arena *a, const char *packed, size_t size)
+{
+    json_t *label = NULL;
+    struct buf text;
+
+    buf_init(&text, MIB(16));
+    if (archive_unpack(packed, size, &text, &(struct why){ "" }) == OK)
+        label = label_from_yaml(a, text.data, text.length);
+    buf_free(&text);
+    return label;
+}
+
+static const struct package_label labels[] = {
+    { "*.gem", "metadata.gz", label_from_packed_yaml, "name", "version.version" },
+    { 0 },
+};
+
 const struct format gem_format = {
     .name = "gem",
     .clients = &gem_clients,
@@ -418,6 +437,7 @@ const struct format gem_format = {
     .rules.variant = variant_gem,
     .rules.model = &gem_model,
     .rules.validate = validate_mixed_format,
+    .rules.labels = labels,
     .rules.notation = &gem_notation,
     .rules.version_valid = gem_version_valid,
     .rules.version_key = gem_version_key,

@@ -10,6 +10,7 @@
 #include "pantera/registry/reach.h"
 #include "pantera/reply.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/labels.h"
 #include "src/formats/common/listing.h"
 #include "src/formats/common/semver.h"
 #include "src/formats/common/validate.h"
@@ -169,6 +170,22 @@ static enum err go_validate(const struct response *r, struct why *why)
     return validate_json_format(r, why);
 }
 
+/* Every path in a module's archive begins with "MODULE@VERSION/". */
+static json_t *label_from_path(struct arena *a, const char *path, size_t size)
+{
+    const char *at = strchr(path, '@');
+
+    if (!at)
+        return NULL;
+    return json_pack("{s:s%, s:s%}", "module", path, (size_t)(at - path), "version", at + 1,
+                     strcspn(at + 1, "/"));
+}
+
+static const struct package_label labels[] = {
+    { "*.zip", NULL, label_from_path, "module", "version" },
+    { 0 },
+};
+
 const struct format go_format = {
     .name = "go",
     .clients = &go_clients,
@@ -176,6 +193,7 @@ const struct format go_format = {
     .rules.variant = variant_go,
     .rules.model = &go_model,
     .rules.validate = go_validate,
+    .rules.labels = labels,
     .rules.notation = &go_notation,
     .rules.version_key = semver_without_v,
     .rules.version_compare = semver_compare,

@@ -13,6 +13,7 @@
 #include "pantera/registry/document.h"
 #include "pantera/reply.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/labels.h"
 #include "src/formats/common/listing.h"
 #include "src/formats/common/semver.h"
 #include "src/formats/common/validate.h"
@@ -188,6 +189,11 @@ static enum err helm_validate(const struct response *r, struct why *why)
     return OK;
 }
 
+static const struct package_label labels[] = {
+    { "*.tgz", "*/Chart.yaml", label_from_yaml, "name", "version" },
+    { 0 },
+};
+
 const struct format helm_format = {
     .name = "helm",
     .clients = &helm_clients,
@@ -196,6 +202,7 @@ const struct format helm_format = {
     .rules.has_distinct_builds = true,
     .rules.model = &helm_model,
     .rules.validate = helm_validate,
+    .rules.labels = labels,
     .rules.tail_merge = helm_tail_merge,
     .rules.notation = &helm_notation,
     .rules.version_valid = helm_version_good,

@@ -14,6 +14,7 @@
 #include "pantera/packages/suite.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/labels.h"
 #include "src/formats/common/semver.h"
 #include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
@@ -502,6 +503,19 @@ const char *variant_hexpm(struct arena *a, const char *path)
     return text_has_suffix(path, ".tar") ? "" : NULL; /* the documentation can be published again */
 }
 
+static json_t *label_from_terms(struct arena *a, const char *text, size_t size)
+{
+    const json_t *terms = json_in(a, terms_read(arena_strndup(a, text, size)));
+
+    return json_pack("{s:O*, s:O*}", "name", terms_get(terms, "name"), "version",
+                     terms_get(terms, "version"));
+}
+
+static const struct package_label labels[] = {
+    { "*.tar", "metadata.config", label_from_terms, "name", "version" },
+    { 0 },
+};
+
 const struct format hexpm_format = {
     .name = "hexpm",
     .clients = &hexpm_clients,
@@ -510,6 +524,8 @@ const struct format hexpm_format = {
     .rules.variant = variant_hexpm,
     .rules.model = &hexpm_model,
     .rules.validate = validate_mixed_format,
+    .rules.signs_again = true,
+    .rules.labels = labels,
     .rules.notation = &hexpm_notation,
     .rules.version_valid = semver_valid,
     .rules.package_key = lower_case_key,

@@ -3,6 +3,7 @@
  * The paths are those of npm's public registry API and a few more that its clients use. */
 #include "src/formats/common/clients.h"
 #include "pantera/registry/reach.h"
+#include "src/formats/common/labels.h"
 #include "src/formats/common/semver.h"
 #include "src/formats/npm/compose.h"
 #include "src/formats/npm/npm.h"
@@ -156,6 +157,11 @@ static const struct account_route account_routes[] = {
     { 0 },
 };
 
+static const struct package_label labels[] = {
+    { "*.tgz", "*/package.json", label_from_json, "name", "version" },
+    { 0 },
+};
+
 const struct format npm_format = {
     .name = "npm",
     .clients = &npm_clients,
@@ -163,6 +169,7 @@ const struct format npm_format = {
     .rules.variant = variant_single,
     .rules.model = &npm_model,
     .rules.validate = npm_validate,
+    .rules.labels = labels,
     .rules.tail_merge = npm_tail_merge,
     .rules.notation = &npm_notation,
     .rules.version_valid = semver_valid,

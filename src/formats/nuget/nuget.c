@@ -9,9 +9,11 @@
 #include "pantera/auth/trust.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
+#include "pantera/parse/xml.h"
 #include "pantera/reply.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/labels.h"
 #include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 
@@ -273,6 +275,28 @@ static enum err nuget_validate(const struct response *r, struct why *why)
     return text_has_suffix(r->path, ".nupkg") ? validate_archive(r, why) : validate_json_format(r, why);
 }
 
+static void on_label_element(void *label, const char *path, const char *text)
+{
+    if (strcmp(path, "package/metadata/id") == 0 || strcmp(path, "package/metadata/version") == 0)
+        json_object_set_new(label, path, json_string(text));
+}
+
+static json_t *label_from_nuspec(struct arena *a, const char *text, size_t size)
+{
+    json_t *label = json_object();
+    const struct xml_reader reader = {
+        .on_close = on_label_element, .arg = label, .text_limit = size, .dialect = XML_ANY_ENCODING
+    };
+
+    (void)xml_read(text, size, &reader, &(struct why){ "" }); /* What precedes a mistake still counts. */
+    return label;
+}
+
+static const struct package_label labels[] = {
+    { "*.nupkg", "*.nuspec", label_from_nuspec, "package/metadata/id", "package/metadata/version" },
+    { 0 },
+};
+
 const struct format nuget_format = {
     .name = "nuget",
     .clients = &nuget_clients,
@@ -280,6 +304,7 @@ const struct format nuget_format = {
     .rules.variant = variant_nuget,
     .rules.model = &nuget_model,
     .rules.validate = nuget_validate,
+    .rules.labels = labels,
     .account_routes = account_routes,
     .rules.notation = &nuget_notation,
     .rules.version_valid = any_version_valid,

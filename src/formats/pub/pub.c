@@ -10,6 +10,7 @@
 #include "pantera/registry/reach.h"
 #include "pantera/worker/address.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/labels.h"
 #include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 
@@ -247,6 +248,11 @@ static void pub_handle(struct http_request *req, const struct repo *repo, const 
     format_route(req, repo, path, routes);
 }
 
+static const struct package_label labels[] = {
+    { "*.tar.gz", "pubspec.yaml", label_from_yaml, "name", "version" },
+    { 0 },
+};
+
 const struct format pub_format = {
     .name = "pub",
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
@@ -255,6 +261,7 @@ const struct format pub_format = {
     .rules.variant = variant_single,
     .rules.model = &pub_model,
     .rules.validate = validate_json_format,
+    .rules.labels = labels,
     .rules.notation = &pub_notation,
     .rules.package_key = lower_case_key,
     .rules.stores_names_as_written = true,

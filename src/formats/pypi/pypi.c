@@ -7,6 +7,7 @@
  *     pypi/<project>[/<version>]/json  a version's metadata
  *     v1/query, v1/querybatch, v1/vulns/<id>   audits, as in OSV's API
  *     POST / or legacy/                an upload */
+#include "src/formats/common/labels.h"
 #include "src/formats/pypi/pypi.h"
 #include "src/formats/pypi/project.h"
 
@@ -240,6 +241,13 @@ static const char *normal_version(struct arena *a, const char *version)
     return pypi_version_parse(a, version, &v) ? v.text : NULL;
 }
 
+static const struct package_label labels[] = {
+    { "*.whl", "*.dist-info/METADATA", label_from_lines, "Name", "Version" },
+    { "*.tar.gz", "*/PKG-INFO", label_from_lines, "Name", "Version" },
+    { "*.zip", "*/PKG-INFO", label_from_lines, "Name", "Version" },
+    { 0 },
+};
+
 const struct format pypi_format = {
     .name = "pypi",
     .clients = &pypi_clients,
@@ -248,6 +256,7 @@ const struct format pypi_format = {
     .rules.has_distinct_builds = true,
     .rules.model = &pypi_model,
     .rules.validate = pypi_validate,
+    .rules.labels = labels,
     .rules.tail_merge = project_tail_merge,
     .account_routes = pypi_account_routes,
     .rules.notation = &pypi_notation,

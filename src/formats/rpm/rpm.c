@@ -9,6 +9,7 @@
 #include "pantera/base/text.h"
 #include "pantera/format.h"
 #include "pantera/reply.h"
+#include "pantera/sign/distributions.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
@@ -123,6 +124,13 @@ static enum err rpm_validate(const struct response *r, struct why *why)
     return is_root ? validate_xml(r, "repomd", why) : validate_mixed_format(r, why);
 }
 
+static const struct distribution distributions[] = {
+    { "almalinux", "/etc/pki/rpm-gpg/RPM-GPG-KEY-AlmaLinux*" },
+    { "centos", "/etc/pki/rpm-gpg/RPM-GPG-KEY-centosofficial*" },
+    { "rocky", "/etc/pki/rpm-gpg/RPM-GPG-KEY-[Rr]ocky*" },
+    { 0 },
+};
+
 const struct format rpm_format = {
     .name = "rpm",
     .clients = &rpm_clients,
@@ -130,6 +138,8 @@ const struct format rpm_format = {
     .rules.variant = variant_rpm,
     .rules.model = &rpm_model,
     .rules.validate = rpm_validate,
+    .rules.signs_again = true,
+    .rules.distributions = distributions,
     .rules.searches_stored_indexes = true,
     .rules.notation = &rpm_notation,
     .component = "rpm",

@@ -490,6 +490,7 @@ const struct format terraform_format = {
     .rules.variant = variant_terraform,
     .rules.model = &terraform_model,
     .rules.validate = terraform_validate,
+    .rules.signs_again = true,
     .rules.notation = &terraform_notation,
     .rules.version_valid = semver_valid,
     .rules.package_key = lower_case_key,

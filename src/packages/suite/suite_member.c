@@ -4,7 +4,7 @@
  * functions for both. Callers go through these steps:
  *
  *   1. suite_member_documents and suite_member_signature tell the registry which parts to load.
- *   2. suite_member_verify checks the root's signature, if the remote has a public key.
+ *   2. suite_member_verify checks the root's signature, if the remote has a public key or uses plain HTTP.
  *   3. suite_member_read pairs the loaded parts with the root's list, and drops those that a mirror omits.
  *   4. suite_member_text reads a part as one text, and suite_reader_* read it entry by entry. */
 #include "src/packages/suite/suite_member.h"
@@ -15,6 +15,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/suite_signature.h"
+#include "pantera/registry/exposure.h"
 #include "pantera/sign/verify.h"
 
 bool suite_digest_read(const char *hex, size_t length, struct digest_values *ret)
@@ -118,6 +119,8 @@ enum err suite_member_verify(const struct suite_joint *j, const struct document_
     else if (root->public_key && last && !last->is_absent)
         e = openpgp_verify_detached(root->public_key, root->data, root->size, last->data, last->size,
                                     &reason);
+    if (e && root->is_exposed)
+        return exposure_reject(root, true, why);
     return e ? fail(why, e, "verification with the remote's public_key failed: %s", reason.text) : OK;
 }
 

@@ -26,7 +26,7 @@ unsigned suite_member_documents(const struct suite_joint *j, const struct docume
  * the last part. */
 unsigned suite_member_signature(const struct suite_joint *j, const struct document_source *root,
                                 const char *path, struct arena *a, struct document *ret);
-/* UPSTREAM: the remote has a public key, and has not signed this root document with it. */
+/* UPSTREAM: the root document has a `public_key`, and is not signed with it. */
 enum err suite_member_verify(const struct suite_joint *j, const struct document_source *root,
                              struct why *why);
 /* `root` has the parts that suite_member_documents named. After an error the member has no parts. */

@@ -18,6 +18,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/json_depth.h"
 #include "pantera/base/typed.h"
+#include "pantera/registry/label.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/targets.h"
 #include "pantera/reply/explain.h"
@@ -133,6 +134,7 @@ static void source_parcel(struct parcel *p, struct inputs *in, struct document_s
     parcel_text_or_null(p, &s->public_key);
     parcel_text_or_null(p, &s->target_history);
     parcel_bool(p, &s->is_absent);
+    parcel_bool(p, &s->is_exposed);
     parcel_bool(p, &s->proxied);
     parcel_bool(p, &s->is_own);
     PARCEL_NUMBER(p, s->position);
@@ -617,6 +619,9 @@ static void validate_arguments(struct parcel *p, void *call)
     parcel_text(p, &r->path);
     parcel_text_or_null(p, &r->package);
     parcel_text_or_null(p, &r->copy_type);
+    parcel_text_or_null(p, &r->wanted_package);
+    parcel_text_or_null(p, &r->wanted_version);
+    parcel_bool(p, &r->has_checksum);
     parcel_bool(p, &r->copy_has_bytes);
     parcel_bool(p, &r->was_absent);
     parcel_bool(p, &r->has_next_remote);
@@ -638,7 +643,10 @@ static enum err validate_run(void *call, struct why *why)
         r->text_size = input_need(&in, MIB(4)) ? MIB(4) : (size_t)(in.end - in.at);
         r->text = in.at;
     }
-    return budget_end(input_end(&in, v->format->validate(r, why), why), "the response", why);
+    enum err e = r->has_checksum ? OK : v->format->validate(r, why);
+    if (e == OK && r->wanted_package)
+        e = label_check(v->format, r, why);
+    return budget_end(input_end(&in, e, why), "the response", why);
 }
 
 static void validate_results(struct parcel *p, void *call, enum err e)

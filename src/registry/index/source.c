@@ -17,7 +17,9 @@
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/fleet/need.h"
 #include "pantera/meta/repositories/settings.h"
+#include "pantera/registry/exposure.h"
 #include "pantera/registry/targets.h"
+#include "pantera/sign/distributions.h"
 #include "src/registry/index/derived.h"
 #include "src/registry/index/earlier.h"
 #include "src/registry/index/forms.h"
@@ -246,6 +248,19 @@ static const char *public_key_of(const struct repo *proxy, const char *remote_ur
     return first;
 }
 
+/* Says which keys must have signed a proxy's copy. The text for an exposed one is never empty, even on a
+ * machine without keys, because composed documents are cached by it. */
+static void keys_choose(struct source *s, const struct repo *proxy, const struct warm_entry *entry)
+{
+    struct arena *a = &s->arena;
+    const char *keys = public_key_of(proxy, entry->remote);
+
+    s->pub.is_exposed = !keys && exposure_is_marked(entry->url) && !proxy->settings->trust_http;
+    if (s->pub.is_exposed)
+        keys = arena_printf(a, "%s\n", distributions_keys(a, type_rules(proxy->type)->distributions, NULL));
+    s->pub.public_key = arena_strdup_or_null(a, keys);
+}
+
 /* Takes digest, content type and URL from the artifact's row. FORBIDDEN: they are blocked. */
 static enum err open_artifact(struct source *s, const struct repo *repo, struct why *why)
 {
@@ -262,10 +277,10 @@ static enum err open_artifact(struct source *s, const struct repo *repo, struct 
     if (s->pub.proxied) {
         if (repo_entry_of(repo)->rules.has_quota && !s->document->is_for_scan)
             downloads_note_index(s->worker->registry->downloads, entry);
-        s->pub.url = entry->url ? arena_strdup(&s->arena, entry->url) : NULL;
+        s->pub.url = exposure_unmark(&s->arena, entry->url);
         s->pub.modified_ms = entry->released_ms;
         s->remote = entry->remote ? arena_strdup(&s->arena, entry->remote) : NULL;
-        s->pub.public_key = arena_strdup_or_null(&s->arena, public_key_of(repo, entry->remote));
+        keys_choose(s, repo, entry);
     }
     warm_release(entry);
     return e;

@@ -16,6 +16,7 @@
 #include "pantera/base/text.h"
 #include "pantera/base/url.h"
 #include "pantera/meta/artifacts/upstream.h"
+#include "pantera/registry/exposure.h"
 #include "src/registry/index/source.h"
 #include "src/registry/proxy/accept.h"
 #include "src/registry/proxy/flying.h"
@@ -220,6 +221,13 @@ static const char *accept_of_response(const struct flight *f)
     return want->is_passed_on && depends_on_accept(&f->request, want->accept) ? want->accept : NULL;
 }
 
+static bool is_exposed_index(struct flight *f)
+{
+    const struct repo *proxy = flight_repo(f);
+
+    return f->request.is_exposed && f->order.document && proxy && type_rules(proxy->type)->signs_again;
+}
+
 /* Copies what the cached file needs of the headers. */
 static void head_keep(struct flight *f, struct upstream_request *r)
 {
@@ -229,6 +237,8 @@ static void head_keep(struct flight *f, struct upstream_request *r)
     const char *asked =
         url_is_web(r->path) ? r->path : arena_printf(&f->arena, "%s/%s", f->remote_url, r->path);
     f->asked_url = strcmp(asked, r->url) != 0 ? kept(f, asked) : NULL;
+    if (is_exposed_index(f))
+        f->final_url = exposure_mark(&f->arena, f->final_url ? f->final_url : asked);
     f->content_type =
         f->order.file.content_type ? f->order.file.content_type : kept(f, upstream_header(r, "content-type"));
     f->link = link_of_response(f);
@@ -496,6 +506,9 @@ static bool confirms_other_file(struct flight *f)
         upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.file.path, &row) != OK ||
         !row.url)
         return false;
+    if (exposure_is_marked(row.url) && !f->request.is_exposed)
+        return true; /* Nobody could change a new copy. */
+    row.url = exposure_unmark(&f->arena, row.url);
     const char *link = link_of_response(f);
     if ((accept_of_response(f) && !row.accept) || (link && (!row.link || strcmp(link, row.link) != 0)))
         return true; /* The bytes may be the same, but the copy's headers are not. */

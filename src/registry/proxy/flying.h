@@ -88,6 +88,7 @@ struct validation {
     struct why why;
     const char *content_type;    /* as upstream has declared it; or NULL */
     enum absence_status absence; /* from before the response; it applies again if that is rejected */
+    bool needs_label;            /* pantera/registry/label.h */
 };
 
 /* This is the state of relay_receive.c. */

@@ -3,6 +3,7 @@
  * there is none, it reads the stored object before that gets its name.
  *
  *   1. validation_begin decides whether the response needs it. A known digest makes it unnecessary.
+ *      A file that no index has a digest for must also have the right label (pantera/registry/label.h).
  *   2. validation_accepts_start shows the format the first bytes of a file, which may already decide.
  *   3. validation_is_over sends the whole body to the sandbox if the format is still undecided:
  *      on_body_open → validate_run (pool) → on_validated → validation_end
@@ -12,6 +13,7 @@
 #include <stdlib.h>
 
 #include "pantera/base/log.h"
+#include "pantera/registry/label.h"
 #include "src/registry/index/readers.h"
 #include "src/registry/index/result_file.h"
 #include "src/registry/proxy/flying.h"
@@ -24,6 +26,27 @@ struct validate_job {
     const struct meta_format *format;
     struct response response;
 };
+
+static struct file_identity identity_wanted(const struct flight *f)
+{
+    const struct file_want *want = &f->order.file;
+
+    if (want->named_by_index && f->facts.package)
+        return (struct file_identity){ .package = f->facts.package, .version = f->facts.version };
+    return (struct file_identity){ .package = want->package, .version = want->version };
+}
+
+/* A digest that the response itself announces does not count, because it follows a redirect too. */
+static bool needs_label(const struct flight *f, const struct repo *repo, const struct meta_format *format)
+{
+    const struct file_want *want = &f->order.file;
+    const struct file_identity wanted = identity_wanted(f);
+
+    if (f->order.document || want->expected.kinds || f->facts.digests.kinds)
+        return false;
+    return wanted.package && wanted.version && label_find(format, want->path) &&
+           !registry_accepted(repo, want->path).kinds;
+}
 
 static struct response response_of(struct flight *f, const struct repo *repo, struct arena *a)
 {
@@ -39,6 +62,11 @@ static struct response response_of(struct flight *f, const struct repo *repo, st
         .has_next_remote = f->remote + 1 < repo_entry_of(repo)->rules.remote_count,
     };
 
+    if (f->validation.needs_label) {
+        r.wanted_package = arena_strdup(a, identity_wanted(f).package);
+        r.wanted_version = arena_strdup(a, identity_wanted(f).version);
+        r.has_checksum = flight_wanted_digests(f).kinds != 0;
+    }
     r.body.content_type = arena_strdup(a, f->validation.content_type ? f->validation.content_type : "");
     if (f->record.has_copy && entry_get(f->worker->registry, f->repo.id, f->order.file.path, &copy) == OK) {
         r.copy_type = arena_strdup(a, entry_content_type(copy));
@@ -57,10 +85,12 @@ void validation_begin(struct flight *f, const char *content_type)
     /* A cache announces the digest of whatever it has stored, and a stored page must not replace an index. */
     if (f->order.document && f->request.status != 206)
         has_digest = f->order.file.expected.kinds != 0;
-    bool is_needed = !has_digest && format && format->validate;
+    bool has_label = format && needs_label(f, repo, format);
+    bool is_needed = has_label || (!has_digest && format && format->validate);
     f->validation = (struct validation){ .result = is_needed ? ERR_AGAIN : OK,
                                          .content_type = content_type,
-                                         .absence = f->record.absence };
+                                         .absence = f->record.absence,
+                                         .needs_label = has_label };
 }
 
 bool validation_accepts_start(struct flight *f, const char *data, size_t size)
@@ -74,7 +104,8 @@ bool validation_accepts_start(struct flight *f, const char *data, size_t size)
     r.body.size = f->request.length > 0 ? (size_t)f->request.length : 0;
     r.text = data;
     r.text_size = size;
-    f->validation.result = type_rules(repo->type)->validate(&r, &f->validation.why);
+    enum err e = r.has_checksum ? OK : type_rules(repo->type)->validate(&r, &f->validation.why);
+    f->validation.result = e == OK && f->validation.needs_label ? ERR_AGAIN : e;
     return f->validation.result != ERR_UPSTREAM || f->checksum == CHECKSUM_AWAITED;
 }
 

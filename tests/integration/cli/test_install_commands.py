@@ -45,6 +45,8 @@ class QuickStart(Trial):
         remote = f"http://127.0.0.1:{self.admin('theirs').node.port}"
         if name != "docker":
             remote += sub_path + KINDS[name].upstream(f"{name}-up")
+        if name in ("deb", "rpm"):
+            options += ("--trust-http",)
         w = Workstation(next(self.folders), dict.fromkeys(TRUST, self.site.ca), self.habits.own_etc)
         self.habits.prepare(w)
         w.run(f"echo '{PASSWORD}' | pantera login {url} --user {USER} --pass-stdin")

@@ -3,9 +3,6 @@
 
 import gzip
 import hashlib
-import shutil
-import subprocess
-import tempfile
 
 import pytest
 
@@ -13,39 +10,9 @@ from command_line import USAGE, Cli
 from deb_kit import Apt, control, packages, put_suite, small_deb
 from pantera import wait_until
 from rpms import small_rpm
+from signed_mirrors import gpg, in_release, release_of
 
-
-class Gpg:
-    """Has the keys "rsa", "ed25519", whose subkey signs, and "stranger"."""
-
-    def __init__(self):
-        self.home = tempfile.mkdtemp()  # The path of the agent's socket must be short.
-        self.run("--quick-gen-key", "rsa", "rsa2048", "sign")
-        self.run("--quick-gen-key", "stranger", "ed25519", "sign")
-        self.run("--quick-gen-key", "ed25519", "ed25519", "cert")
-        listed = self.run("--with-colons", "--fingerprint", "=ed25519").decode()
-        self.run("--quick-add-key", listed.split("fpr:::::::::")[1][:40], "ed25519", "sign")
-
-    def run(self, *words, data=b""):
-        command = ["gpg", "--homedir", self.home, "--batch", "--passphrase", "", *words]
-        return subprocess.run(command, input=data, capture_output=True, check=True).stdout
-
-    def key(self, *names):
-        return "".join(self.run("--export", "--armor", f"={name}").decode() for name in names)
-
-    def sign(self, data, how, *names):
-        return self.run(*how.split(), *(word for name in names for word in ("-u", f"={name}")), data=data)
-
-    def close(self):
-        subprocess.run(["gpgconf", "--homedir", self.home, "--kill", "all"], check=True)
-        shutil.rmtree(self.home, ignore_errors=True)
-
-
-@pytest.fixture(scope="module")
-def gpg():
-    keys = Gpg()
-    yield keys
-    keys.close()
+__all__ = ["gpg"]
 
 
 def group_of(bench, kind, key=None):
@@ -53,15 +20,6 @@ def group_of(bench, kind, key=None):
     cache = {"metadata": {"ttl": "0s"}, "negative": {"ttl": "0s"}}
     proxy = bench.repository(f"{kind}-proxy", remotes=[remote], cache=cache)
     return bench.repository(f"{kind}-group", members=[proxy])
-
-
-def release_of(bench):
-    put_suite(bench.up, {"1.0": 100})
-    return bench.up.files.pop("dists/x/InRelease")
-
-
-def in_release(bench, group):
-    return bench.admin.repo("GET", f"/{group}/dists/x/InRelease")
 
 
 @pytest.mark.parametrize("signer", ["rsa", "ed25519"])

@@ -17,6 +17,8 @@
 
 struct notation;
 struct package_model;
+struct distribution;
+struct package_label;
 struct response;
 
 enum file_kind {
@@ -66,6 +68,11 @@ struct meta_format {
     const struct package_model *model; /* packages/model.h */
     /* Checks a response of a proxy's upstream (pantera/registry/response.h). */
     enum err (*validate)(const struct response *r, struct why *why);
+    /* Where files state their own name and version (pantera/registry/label.h); or NULL. */
+    const struct package_label *labels;
+    bool signs_again; /* Proxies and groups can put their own signature on what an upstream's index says. */
+    /* Those whose keys can verify such an index (pantera/sign/distributions.h); or NULL. */
+    const struct distribution *distributions;
     /* Merges the tail of a document, which has an entry on each line, into the stored object
      * (registry/tail.h). NULL: the tail simply follows the object. */
     enum err (*tail_merge)(const struct buf *base, const struct buf *entries, struct buf *ret);

@@ -108,3 +108,18 @@ def test_tofu_installs_modules_from_github_and_from_another_git_host(
     installed = json.loads((tmp_path / "tofu/.terraform/modules/modules.json").read_text())["Modules"]
     texts = {m["Key"]: (tmp_path / "tofu" / m["Dir"] / "main.tf").read_text() for m in installed if m["Key"]}
     assert [key for key in sorted(texts) if texts[key] == "# inner"] == ["m0.inner", "m1", "m2.inner", "m3"]
+
+
+def test_a_server_that_plain_http_has_named_is_not_trusted_for_its_tls(make_node, github, registry):
+    discovery = json.dumps({"providers.v1": "https://github.com/p/"}).encode()
+    registry.files["http://public.example/.well-known/terraform.json"] = discovery
+    versions = [{"version": "1.0.0", "platforms": [{"os": "linux", "arch": "amd64"}]}]
+    github.files["p/acme/lib/versions"] = json.dumps({"versions": versions}).encode()
+    download = {"shasum": "0" * 64, "download_url": "https://github.com/lib.zip"}
+    github.files["p/acme/lib/1.0.0/download/linux/amd64"] = json.dumps(download).encode()
+    admin = make_node(env=github.variables | {"http_proxy": registry.url}).admin()
+    proxy = {"type": "terraform-proxy", "storage": "default", "remotes": [{"url": "http://public.example"}]}
+    for trusts_http, status in (False, 502), (True, 200):
+        admin.must("PUT", "/repositories/public", {"repo": proxy | {"trust_http": trusts_http}})
+        response = admin.repo("GET", "/public/v1/providers/acme/lib/1.0.0/download/linux/amd64")
+        assert response.status == status, response
