@@ -153,6 +153,8 @@ struct suite_entry {
 /* Tells which names are protected from a member's packages. */
 struct suite_names {
     enum name_protection (*protection)(const struct suite_names *names, const char *name);
+    /* False for a denied name, and for a hosted one unless the member has a real package of that name. */
+    bool (*may_provide)(const struct suite_names *names, const char *name);
 };
 struct suite_joint {                /* static const */
     struct document_kind document;  /* { SUITE_JOINT(name) } */

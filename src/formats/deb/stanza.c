@@ -214,8 +214,27 @@ bool deb_stanza_next(struct arena *a, const char *index, const char **at, struct
 
 /* --- provided names --- */
 
-/* Returns the field Provides without its denied names, or "" if none is left. NULL: it has none. */
-static const char *provides_strip(struct arena *a, char *value, const struct suite_names *names)
+/* Debian has renamed hundreds of libraries, such as libssl3 to libssl3t64. Each is still the real package of
+ * its old name, which we may host for an older suite. */
+static bool was_renamed_from(struct arena *a, const char *text, const char *name)
+{
+    struct stanza s = { 0 };
+
+    for (const char *line = text, *end; !s.values[PACKAGE] && !is_stanza_end(line); line = end)
+        field_read(a, line, end = field_end(line), &s);
+    return s.values[PACKAGE] && strcmp(s.values[PACKAGE], arena_printf(a, "%st64", name)) == 0;
+}
+
+static bool may_provide(struct arena *a, const char *text, const char *name, const struct suite_names *names)
+{
+    return names->may_provide(names, name) ||
+           (names->protection(names, name) == NAME_IS_HOSTED && was_renamed_from(a, text, name));
+}
+
+/* Returns the field Provides of the stanza `text` without its protected names, or "" if none is left. NULL:
+ * it has none. */
+static const char *provides_strip(struct arena *a, const char *text, char *value,
+                                  const struct suite_names *names)
 {
     struct strbuf field = strbuf_in(a);
     bool is_changed = false;
@@ -224,7 +243,7 @@ static const char *provides_strip(struct arena *a, char *value, const struct sui
         item += strspn(item, BLANKS);
         if (!*item)
             continue;
-        if (names->protection(names, arena_strndup(a, item, strcspn(item, BLANKS "(:"))) == NAME_IS_DENIED)
+        if (!may_provide(a, text, arena_strndup(a, item, strcspn(item, BLANKS "(:")), names))
             is_changed = true;
         else
             strbuf_printf(&field, "%s%s",
@@ -235,9 +254,7 @@ static const char *provides_strip(struct arena *a, char *value, const struct sui
     return is_changed ? field.text : NULL;
 }
 
-/* A name that is only hosted stays: libssl3t64 must provide libssl3 even if another suite has our rebuild,
- * and apt takes an installed package's Provides from the index too.
- * Replaces stays. It never makes apt choose a package, and apt compares it with the installed package's. */
+/* Replaces stays. It never makes apt choose a package, and apt compares it with the installed package's. */
 const char *deb_strip_provides(struct arena *a, const char *text, size_t size,
                                const struct suite_names *names)
 {
@@ -249,7 +266,7 @@ const char *deb_strip_provides(struct arena *a, const char *text, size_t size,
         end = field_end(line);
         if (strncasecmp(line, name, strlen(name)) != 0)
             continue;
-        const char *field = provides_strip(a, value_copy(a, line + strlen(name), end), names);
+        const char *field = provides_strip(a, text, value_copy(a, line + strlen(name), end), names);
         if (!field)
             continue;
         strbuf_add(&stanza, kept, (size_t)(line - kept));

@@ -2,8 +2,7 @@
 /* Changes an entry of primary.xml, so that dnf does not install an upstream's package in place of ours.
  *
  *   obsoletes   A hosted or denied name becomes a conflict.
- *   provides    A denied name is removed. One that is only hosted stays, because a machine with curl-minimal
- *               could not be upgraded if our rebuild of curl took that name from it.
+ *   provides    A name is removed unless suite_names.may_provide allows it.
  *
  * entry.c has checked that the entry is well-formed. xml_read gives no positions, and is too slow for every
  * entry of every merge, so this file only looks for the limits of tags. */
@@ -94,13 +93,18 @@ static const char *dependency_name(struct arena *a, const char *element, const c
 }
 
 /* "lib(x86-64)" stands for the package lib. "perl(Time::Local)" and "libz.so.1()(64bit)" name no package. */
-static enum name_protection protection_of(struct arena *a, const struct suite_names *names, const char *name)
+static const char *package_of(struct arena *a, const char *name)
 {
     size_t length = strcspn(name, "(");
 
     if (!length || (name[length] && !text_has_suffix(name, "-64)") && !text_has_suffix(name, "-32)")))
-        return NAME_IS_OPEN;
-    return names->protection(names, arena_strndup(a, name, length));
+        return NULL;
+    return arena_strndup(a, name, length);
+}
+
+static bool may_obsolete(const struct suite_names *names, const char *name)
+{
+    return names->protection(names, name) == NAME_IS_OPEN;
 }
 
 struct stripper {
@@ -111,9 +115,10 @@ struct stripper {
     struct strbuf obsoleted; /* the elements that were removed from `obsoletes` */
 };
 
-/* Removes the names with at least this protection from the list that begins at `at`, and returns the list's
- * end. `removed` may be NULL. */
-static const char *list_strip(struct stripper *s, const char *at, enum name_protection least,
+/* Removes the packages that are not allowed from the list that begins at `at`, and returns the list's end.
+ * `removed` may be NULL. */
+static const char *list_strip(struct stripper *s, const char *at,
+                              bool (*is_allowed)(const struct suite_names *names, const char *name),
                               struct strbuf *removed)
 {
     const char *end = element_skip(at, s->end);
@@ -122,7 +127,8 @@ static const char *list_strip(struct stripper *s, const char *at, enum name_prot
     at = markup_skip(at, end, &depth);
     for (const char *next; (at = markup_find(at, end)) < end && at[1] != '/'; at = next) {
         next = element_skip(at, end);
-        if (protection_of(s->arena, s->names, dependency_name(s->arena, at, next)) < least)
+        const char *package = package_of(s->arena, dependency_name(s->arena, at, next));
+        if (!package || is_allowed(s->names, package))
             continue;
         strbuf_add(&s->entry, s->kept, (size_t)(at - s->kept));
         s->kept = next;
@@ -166,9 +172,9 @@ const char *rpm_strip_provides(struct arena *a, const char *text, size_t size,
         return NULL;
     for (const char *at = text; (at = markup_find(at, end)) < end;) {
         if (begins_with(at, "<rpm:provides"))
-            at = list_strip(&s, at, NAME_IS_DENIED, NULL);
+            at = list_strip(&s, at, names->may_provide, NULL);
         else if (begins_with(at, "<rpm:obsoletes"))
-            at = list_strip(&s, at, NAME_IS_HOSTED, &s.obsoleted);
+            at = list_strip(&s, at, may_obsolete, &s.obsoleted);
         else
             at = markup_skip(at, end, &depth);
     }

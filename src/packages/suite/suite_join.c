@@ -63,6 +63,7 @@ struct join {
     struct suite_member *members;
     unsigned count;
     json_t *hosted;  /* names that hosted members have */
+    json_t *rebuilt; /* {MEMBER: the result of rebuilt_names} */
     json_t *blocked; /* "MEMBER KEY": left out of an index with dates, so of all others too */
     json_t *seen;    /* keys of the current index */
     struct suite_index indexes[SUITE_PARTS];
@@ -128,23 +129,63 @@ static void block_add(struct index_file *f, const struct suite_block *block)
 
 struct member_names {
     struct suite_names names;
-    const struct join *join;
-    const struct document_source *source;
+    struct join *join;
+    const struct suite_member *member;
 };
 
 static enum name_protection protection(const struct suite_names *names, const char *name)
 {
     const struct member_names *m = (const struct member_names *)names;
 
-    return name_rules_protection(m->join->rules, m->source, name,
+    return name_rules_protection(m->join->rules, m->member->source, name,
                                  json_object_get(m->join->hosted, name) != NULL);
 }
 
+static void rebuilt_names_add(const struct member_names *m, unsigned part, json_t *ret)
+{
+    struct suite_download download;
+    struct suite_blocks blocks;
+
+    suite_blocks_open(&blocks, m->join->kind, m->member, part);
+    for (struct suite_block block; suite_blocks_next(&blocks, &block);)
+        for (struct suite_entry e; suite_block_entry(&block, &e, &download);)
+            if (protection(&m->names, e.package) == NAME_IS_HOSTED)
+                json_object_set_new_nocheck(ret, e.package, json_true());
+    enum err reported_by_merge = suite_blocks_close(&blocks, &(struct why){ "" });
+    (void)reported_by_merge;
+}
+
+/* The hosted names of which the member has real packages. Few merges need them, so they are read late. */
+static const json_t *rebuilt_names(const struct member_names *m)
+{
+    const struct suite_member *member = m->member;
+    json_t *names = json_object_get(m->join->rebuilt, member->source->repo);
+
+    if (names)
+        return names;
+    names = json_object();
+    json_object_set_new_nocheck(m->join->rebuilt, member->source->repo, names);
+    for (unsigned i = 0; i < member->parts.count; i++)
+        if (suite_has_entries(m->join->kind, member->parts.list[i].index))
+            rebuilt_names_add(m, i, names);
+    return names;
+}
+
+/* A machine with curl-minimal could not be upgraded if our rebuild of curl took that name from it. */
+static bool may_provide(const struct suite_names *names, const char *name)
+{
+    enum name_protection level = protection(names, name);
+
+    if (level != NAME_IS_HOSTED)
+        return level == NAME_IS_OPEN;
+    return json_object_get(rebuilt_names((const struct member_names *)names), name) != NULL;
+}
+
 /* The text of an entry without the protected names that it provides. NULL: it stays as it is. */
-static const char *entry_stripped(const struct join *j, const struct document_source *s, const char *text,
+static const char *entry_stripped(struct join *j, const struct suite_member *member, const char *text,
                                   size_t size, struct arena *a)
 {
-    const struct member_names m = { { protection }, j, s };
+    const struct member_names m = { { protection, may_provide }, j, member };
 
     return j->kind->strip_provides && j->rules ? j->kind->strip_provides(a, text, size, &m.names) : NULL;
 }
@@ -174,8 +215,9 @@ static bool is_taken(struct index_file *f, const struct document_source *s, cons
 }
 
 /* The text of a stored file's entry begins with a line that has its key (suite_table.c). */
-static void take_recalled(struct index_file *f, const struct document_source *s)
+static void take_recalled(struct index_file *f, const struct suite_member *m)
 {
+    const struct document_source *s = m->source;
     const struct document_request *q = f->join->q;
     const struct admission to = { q->owners, f->join->rules, f->join->hosted };
 
@@ -192,14 +234,14 @@ static void take_recalled(struct index_file *f, const struct document_source *s)
         if (!*text || !index_admit(&to, s, &recalled).allowed)
             continue;
         json_object_set_new_nocheck(f->join->seen, key, json_true());
-        const char *stripped = entry_stripped(f->join, s, text + 1, strlen(text + 1), q->arena);
+        const char *stripped = entry_stripped(f->join, m, text + 1, strlen(text + 1), q->arena);
         text = stripped ? stripped : text + 1;
         text_add(f, text, strlen(text));
     }
 }
 
 /* Copies the whole block, unless an entry is left out or changed. */
-static void take_block(struct index_file *f, const struct document_source *s, struct suite_block *block)
+static void take_block(struct index_file *f, const struct suite_member *m, struct suite_block *block)
 {
     const char *taken = block->text; /* the entries from here on are taken, but not added yet */
     struct suite_download download;
@@ -208,7 +250,7 @@ static void take_block(struct index_file *f, const struct document_source *s, st
     arena_init(&a);
     for (struct suite_entry e; suite_block_entry(block, &e, &download); arena_reset(&a)) {
         const char *replacement =
-            is_taken(f, s, &e, &a) ? entry_stripped(f->join, s, e.text, e.size, &a) : "";
+            is_taken(f, m->source, &e, &a) ? entry_stripped(f->join, m, e.text, e.size, &a) : "";
         if (!replacement)
             continue;
         text_add(f, taken, (size_t)(e.text - taken));
@@ -229,7 +271,7 @@ static enum err take_entries(struct index_file *f, const struct suite_member *m,
 
     suite_blocks_open(&blocks, f->join->kind, m, part);
     for (struct suite_block block; suite_blocks_next(&blocks, &block);)
-        take_block(f, m->source, &block);
+        take_block(f, m, &block);
     if (blocks.damaged)
         log_warn(
             "packages", "'%s' skipped %u unreadable entries in the index '%s' of '%s'; the first was: %s",
@@ -318,7 +360,7 @@ static enum err take_members(struct index_file *f, struct buf *merged, struct wh
     for (unsigned i = 0; i < j->count && !e; i++) {
         recall_restart(j->members[i].source->recall, j->kind->belongs, f->name);
         e = take_member(f, &j->members[i], f->name, merged, why);
-        take_recalled(f, j->members[i].source);
+        take_recalled(f, &j->members[i]);
     }
     return e;
 }
@@ -442,10 +484,12 @@ static enum err join_all(struct join *j, const struct document_source *sources, 
     struct document_source *roots = arena_alloc(a, j->count * sizeof *roots);
     enum err e;
 
-    for (unsigned i = 0; i < j->count; i++)
-        if ((e = suite_member_read(j->kind, &sources[i], j->q->path, wanted, a, &j->members[i], why)) ||
-            (e = suite_member_verify(j->kind, &sources[i], why)))
+    for (unsigned i = 0; i < j->count; i++) {
+        if ((e = suite_member_read(j->kind, &sources[i], j->q->path, wanted, a, &j->members[i], why)))
             return member_failed(&j->members[i], e, why);
+        if ((e = suite_member_verify(j->kind, &sources[i], why)))
+            return sources[i].is_exposed ? e : member_failed(&j->members[i], e, why);
+    }
     if (j->kind->write)
         return join_single(j, why);
     e = join_indexes(j, why);
@@ -462,6 +506,7 @@ static struct join *join_new(const struct suite_joint *kind, const struct docume
                         .q = q,
                         .suite = kind->name(a, q->path),
                         .hosted = json_in(a, json_object()),
+                        .rebuilt = json_in(a, json_object()),
                         .blocked = json_in(a, json_object()),
                         .seen = json_in(a, json_object()),
                         .documents = { document_add },

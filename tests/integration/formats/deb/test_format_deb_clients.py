@@ -133,16 +133,21 @@ def test_dput_uploads_source_and_binary(shop, tmp_path):
     assert (apt.dir / "demo_1.0.dsc").read_bytes() == (tmp_path / "demo_1.0.dsc").read_bytes()
 
 
-def test_apt_takes_a_substitute_for_a_hosted_name_unless_it_is_denied(shop, tmp_path):
-    """As libssl3t64 provides libssl3, which we have rebuilt for an older suite."""
+@pytest.mark.parametrize("upstream", ["a stranger", "the original", "the renamed original"])
+def test_apt_takes_a_substitute_only_for_a_rebuild_of_an_upstream_package(shop, tmp_path, upstream):
+    """As curl-minimal provides curl, and as libssl3t64 provides libssl3."""
     suite, ours, app = shop.word(), shop.word(), shop.word()
-    text = f"Provides: {ours} (= 9)\nReplaces: {ours}\n" + stanza(shop.up, "", "other", "1", "pool/other.deb")
+    other = f"{ours}t64" if upstream == "the renamed original" else "other"
+    text = f"Provides: {ours} (= 9)\nReplaces: {ours}\n" + stanza(shop.up, "", other, "1", "pool/other.deb")
+    if upstream == "the original":
+        text += stanza(shop.up, "", ours, "9", "pool/original.deb")
     apt_suite(shop.up, f"dists/{suite}/", {INDEX: text})
     shop.client.put(f"/hosted/dists/{suite}-old/main/", small_deb(ours, "1"))
     shop.client.put(f"/hosted/dists/{suite}/main/", small_deb(app, "1", more=f"Depends: {ours} (>= 2)\n"))
-    apt = Apt(tmp_path / "hosted", shop.node, "group", suite, key="group")
-    assert small_deb("other", "1") in fetched(apt, app)
+    if upstream != "a stranger":
+        apt = Apt(tmp_path / "hosted", shop.node, "group", suite, key="group")
+        assert small_deb(other, "1") in fetched(apt, app)
+        shop.client.must("PATCH", "/repositories/group", {"repo": {"deny_upstream": [ours]}})
 
-    shop.client.must("PATCH", "/repositories/group", {"repo": {"deny_upstream": [ours]}})
     with pytest.raises(AssertionError, match="unmet dependencies"):
         fetched(Apt(tmp_path / "denied", shop.node, "group", suite, key="group"), app)

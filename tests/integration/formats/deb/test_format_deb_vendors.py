@@ -208,7 +208,19 @@ def test_the_first_upload_changes_no_field_and_loses_no_package(shop, roots):
     assert apt_sees(shop.client, f"/group/dists/{suite}/") == [("tool", "1"), (ours, "1")]
 
 
-def test_an_upstream_can_provide_a_hosted_name_but_not_a_denied_one(shop):
+def test_an_upstream_can_provide_the_name_of_a_package_that_we_have_rebuilt(shop):
+    suite, rebuilt, private = shop.word(), shop.word(), shop.word()
+    text = f"Provides: {rebuilt}, {private}\n" + stanza(shop.up, "", "minimal", "1", "pool/minimal.deb")
+    apt_suite(shop.up, f"dists/{suite}/", {INDEX: text + stanza(shop.up, "", rebuilt, "1", "pool/real.deb")})
+    for name in rebuilt, private:
+        shop.client.put(f"/hosted/dists/{suite}/main/", small_deb(name, "2"))
+
+    index = unpacked(shop.client.get(f"/group/dists/{suite}/{INDEX}.gz").body).decode()
+    found = {(s["Package"], s["Version"], s.get("Provides")) for s in stanzas(index)}
+    assert found == {(rebuilt, "2", None), (private, "2", None), ("minimal", "1", rebuilt)}
+
+
+def test_an_upstream_cannot_provide_a_hosted_or_denied_name(shop):
     suite, ours = shop.word(), shop.word()
     provides = {"some": f"acme-b (= 9), mta (= 1),\n acme-a:any, {ours}", "only": "acme-a", "none": "a,b"}
     text = "".join(
@@ -223,7 +235,7 @@ def test_an_upstream_can_provide_a_hosted_name_but_not_a_denied_one(shop):
     found = {s["Package"]: (s.get("Provides", s.get("provides")), s.get("Depends")) for s in stanzas(index)}
     assert found == {
         ours: ("acme-a", None),
-        "some": (f"mta (= 1), {ours}", ours),
+        "some": ("mta (= 1)", ours),
         "only": (None, ours),
         "none": ("a,b", ours),
     }

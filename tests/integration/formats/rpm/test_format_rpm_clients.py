@@ -112,3 +112,30 @@ def test_dnf_takes_no_upstream_package_in_place_of_a_hosted_one(shop, tmp_path):
         dnf.run("install", other)
     dnf.run("install", "--allowerasing", other)
     assert run("rpm", "--root", dnf.root, "-qa", "--qf", "%{NAME} ").split() == [other]
+
+
+def installed_names(dnf):
+    return set(run("rpm", "--root", dnf.root, "-qa", "--qf", "%{NAME} ").split())
+
+
+def test_dnf_satisfies_a_dependency_on_a_hosted_package_with_that_package(shop, tmp_path):
+    lib, app, other = shop.word(), shop.word(), shop.word()
+    theirs = rpm(tmp_path, other, "1", f"Provides: {lib} = 99").read_bytes()
+    publish(shop, lib, tmp_path / "files", {"other.rpm": theirs})
+    shop.client.put(f"/hosted/{lib}/x.rpm", rpm(tmp_path, lib, "1").read_bytes())
+    shop.client.put(f"/hosted/{lib}/x.rpm", rpm(tmp_path, app, "1", f"Requires: {lib}").read_bytes())
+    dnf = dnf_of(shop, tmp_path, "group", lib)
+    dnf.run("install", app)
+    assert installed_names(dnf) == {app, lib}
+
+
+def test_a_distribution_with_a_rebuilt_curl_keeps_its_curl_minimal(shop, tmp_path):
+    curl, tool = shop.word(), shop.word()
+    minimal = f"{curl}-minimal"
+    packages = {curl: "", minimal: f"Provides: {curl} = 2\nConflicts: {curl}", tool: f"Requires: {curl}"}
+    files = {f"{name}.rpm": rpm(tmp_path, name, "2", more).read_bytes() for name, more in packages.items()}
+    publish(shop, curl, tmp_path / "files", files)
+    shop.client.put(f"/hosted/{curl}/x.rpm", rpm(tmp_path, curl, "1").read_bytes())
+    dnf = dnf_of(shop, tmp_path, "group", curl)
+    dnf.run("install", minimal, tool)
+    assert installed_names(dnf) == {minimal, tool}

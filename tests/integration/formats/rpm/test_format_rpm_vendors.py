@@ -143,7 +143,7 @@ def test_groups_of_all_members_are_in_one_list(shop, types):
 
 
 @pytest.mark.parametrize("conflicts", [[], ["rival"]])
-def test_an_upstream_cannot_obsolete_a_hosted_name_or_provide_a_denied_one(shop, conflicts):
+def test_an_upstream_cannot_obsolete_or_provide_a_hosted_or_denied_name(shop, conflicts):
     root, ours = f"{shop.word()}/", shop.word()
     protected = (
         f'<rpm:entry name="{ours}" flags="EQ" ver="9"/>\n<rpm:entry name="{ours}(x86-64)"/>'
@@ -162,7 +162,7 @@ def test_an_upstream_cannot_obsolete_a_hosted_name_or_provide_a_denied_one(shop,
     found = {names.tag.split("}")[1]: [e.get("name") for e in names] for names in other.find("{*}format")}
     hosted_names = [ours, f"{ours}(x86-64)", ours]
     removed = [*hosted_names, "acme-a"]
-    assert (found["provides"], found["obsoletes"]) == (hosted_names + kept, kept)
+    assert (found["provides"], found["obsoletes"]) == (kept, kept)
     assert (found["requires"], found["conflicts"]) == (removed + kept, conflicts + removed)
     assert hosted.find("{*}name").text == ours
 
@@ -244,3 +244,16 @@ def test_a_package_that_is_cut_off_is_refused(shop):
 def test_a_document_type_cannot_define_entities(shop):
     text = b'<!DOCTYPE comps [<!ENTITY a "b">]><comps>&a;</comps>'
     assert shop.client.repo("PUT", "/hosted/entities/comps.xml", text).status == 400
+
+
+def test_no_location_sends_dnf_to_another_server(shop):
+    root = f"{shop.word()}/"
+    elsewhere = '<location xml:base="http://elsewhere.example/" href="x.rpm"/>'
+    ends = {"good": "", "twice": elsewhere, "nested": f"<format>{elsewhere}</format>"}
+    entries = [
+        rpm_entry(shop.up, root, name, "1", f"{name}.rpm").replace("</package>", f"{end}</package>")
+        for name, end in ends.items()
+    ]
+    rpm_repodata(shop.up, root, "".join(entries))
+    primary = ElementTree.fromstring(dnf_reads(shop.client, f"/group/{root}")["primary"])
+    assert [entry.find("{*}name").text for entry in primary] == ["good"]
