@@ -60,6 +60,9 @@ static const struct watched {
     { "artifact", GEN_ARTIFACT, INT_AND_TEXT },
     { "incomplete_release", GEN_ARTIFACT, INT_AND_TEXT }, /* its prefix counts as a path */
     { "retired_name", GEN_FOLDER, INT_AND_TEXT },
+    { "name_source", GEN_FOLDER, INT_AND_TEXT },
+    { "former_member", GEN_REPO, WHOLE },
+    { "adoption", GEN_PURGE, FIRST_INT },
     { "block", GEN_BLOCK, TWO_TEXTS },
     { "advisory_package", GEN_BLOCK, TWO_TEXTS },
     { "advisory", GEN_CONTENTS, WHOLE },
@@ -98,7 +101,7 @@ static const struct watched {
     UNCACHED("served_entry"), /* It matters only once upstream's index has changed. */
     UNCACHED("evicted_file"), /* It changes only together with `artifact` or `upstream_purge`. */
     UNCACHED("document_tail"), /* It changes only together with the document's row of `artifact`. */
-    UNCACHED("pin"),
+    UNCACHED("pin"), UNCACHED("shared_name"),
     UNCACHED("tag_change"),
     UNCACHED("package_summary"),
     UNCACHED("webhook"), UNCACHED("webhook_delivery"), UNCACHED("rewrite"), UNCACHED("periodic_work"),
@@ -201,8 +204,10 @@ static void hold(struct meta *m, const struct watched *w, sqlite3_changeset_iter
         hold_folders(m, sqlite3_value_int64(first), text_of(key_value(change, op, 1)));
         hold_package(m, sqlite3_value_int64(first), change, op);
     }
-    if (op == SQLITE_DELETE && strcmp(w->table, "file_owner") == 0)
+    if (op == SQLITE_DELETE && (strcmp(w->table, "file_owner") == 0 || strcmp(w->table, "name_source") == 0))
         gen_hold(&m->held, GEN_PURGE, (uint64_t)sqlite3_value_int64(first));
+    if (op == SQLITE_DELETE && strcmp(w->table, "adoption") == 0) /* group.is_adopting */
+        gen_hold(&m->held, GEN_REPO, 0);
     if (w->kind == GEN_UPSTREAM && op != SQLITE_DELETE)
         recent_fetch_note(sqlite3_value_int64(first), text_of(key_value(change, op, 1)));
     if (w->kind == GEN_FOLDER && *text_of(key_value(change, op, 1)) == '/') /* a retired "/FOLDER/" */

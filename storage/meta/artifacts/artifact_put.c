@@ -35,6 +35,7 @@ struct put {
     const char *if_sha256, *name, *version;
     const char *replaces; /* key of an object that was found missing, or NULL */
     struct file_origin origin;
+    bool is_import; /* even without an origin */
     bool if_absent, hidden, again;
     bool restored; /* the bytes are those of a deleted file, which keeps their object */
     struct digest_values digests;
@@ -301,6 +302,8 @@ static enum err path_set(struct txn *t, struct put *p, const struct current *c, 
         attachment_mark(t, p->repo_id, p->path, false);
     if (!p->hidden && !is_protected && (p->origin.from || c->exists))
         origin_write(t, p->repo_id, p->path, p->origin);
+    if (!p->hidden && !p->is_import && !p->origin.from && !p->restored)
+        scope_claim(t, p->repo_id, p->name);
     if (file.replaces || !c->exists) {
         audit_note_file(t, p->restored ? "artifact.restore" : "artifact.publish", p->repo_id, p->path);
         contents_changed(t, p->repo_id, p->path);
@@ -611,6 +614,7 @@ static enum err item_put(struct txn *t, const json_t *args, const json_t *item, 
     p.repo_id = arg_int(args, "repo_id", 0);
     p.owner = arg_text(args, "owner");
     p.origin = origin_parse(args);
+    p.is_import = json_object_get(args, "import") != NULL;
     e = put_run(t, &p, &ignored, why);
     json_decref(ignored);
     return e;
@@ -664,6 +668,7 @@ static enum err item_run(struct txn *t, const json_t *args, const json_t *item, 
         .store = arg_text(args, "store"),
         .key = "",
         .origin = origin_parse(args),
+        .is_import = json_object_get(args, "import") != NULL,
         .owner = arg_text(args, "owner"),
         .content_type = arg_text(item, "content_type"),
         .name = arg_text(item, "name"),

@@ -6,6 +6,7 @@
 
 #include "pantera/meta/policy/notation.h"
 #include "storage/meta/ops.h"
+#include "storage/meta/repositories/name_records.h"
 #include "storage/meta/sql.h"
 
 #define SELECT_OWNERS "SELECT member_id, sha256, sha1, md5, sha512, path, package, version FROM file_owner "
@@ -38,6 +39,13 @@ bool member_owns_release(struct meta_reader *r, int64_t group_id, int64_t member
                       "SELECT 1 FROM file_owner " BY_VERSION "WHERE group_id = ?1 AND package = ?2 "
                       "AND version = ?3 AND member_id = ?4 AND path >= ?5 AND path < ?5 || char(1114111)",
                       group_id, release->package, release->version, member_id, release->path_prefix);
+}
+
+bool member_owns_package(struct meta_reader *r, int64_t group_id, int64_t member_id, const char *package)
+{
+    return sql_exists(
+        r, "SELECT 1 FROM file_owner " BY_VERSION "WHERE group_id = ? AND package = ? AND member_id = ?",
+        group_id, package, member_id);
 }
 
 bool file_owners_exist(struct meta_reader *r, int64_t group_id)
@@ -75,6 +83,15 @@ void file_owners_note_copy(struct txn *t, int64_t member_id, const char *path)
                 member_id, path) == OK);
 }
 
+void file_owner_add(struct txn *t, int64_t group_id, int64_t member_id, const struct owned_file *file)
+{
+    check(sql_run(t,
+                  "INSERT OR IGNORE INTO file_owner (group_id, path, member_id, package, version) "
+                  "VALUES (?, ?, ?, ?, ?)",
+                  group_id, file->path, member_id, file->package, file->version) == OK);
+    file_owners_note_copy(t, member_id, file->path);
+}
+
 enum err op_owner_record(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     int64_t group_id = arg_int(args, "repo_id", 0), member_id = arg_int(args, "member_id", 0);
@@ -87,11 +104,7 @@ enum err op_owner_record(struct txn *t, const json_t *args, json_t **ret_result,
         return fail(why, ERR_NOT_FOUND, "the group or its member was deleted");
     check(sql_run(t, "DELETE FROM file_owner WHERE group_id = ? AND path = ? AND member_id = ?", group_id,
                   path, arg_int(args, "replaces", 0)) == OK);
-    check(sql_run(t,
-                  "INSERT OR IGNORE INTO file_owner (group_id, path, member_id, package, version) "
-                  "VALUES (?, ?, ?, ?, ?)",
-                  group_id, path, member_id, package, version) == OK);
-    file_owners_note_copy(t, member_id, path);
+    file_owner_add(t, group_id, member_id, &(struct owned_file){ path, package, version });
     return OK;
 }
 
@@ -143,7 +156,15 @@ static void path_forget(struct txn *t, int64_t group_id, const char *path, const
     check(sql_run(t, "DELETE FROM file_owner WHERE group_id = ? AND path = ?", group_id, path) == OK);
 }
 
-enum err op_owner_forget(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+/* With all versions of a package, or with a generic folder, its name is forgotten too. Or NULL. */
+static const char *named_whole(const json_t *args)
+{
+    const char *version = arg_text(args, "version");
+
+    return version && strcmp(version, "*") == 0 ? arg_text(args, "package") : arg_text(args, "path");
+}
+
+static enum err owners_forget(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     int64_t group_id = arg_int(args, "repo_id", 0), files = 0;
     const char *synonym = named_synonym(t, group_id, args);
@@ -157,12 +178,27 @@ enum err op_owner_forget(struct txn *t, const json_t *args, json_t **ret_result,
         files++;
     }
     sql_end(q);
-    if (files == 0)
+    int64_t rows = files;
+    if (!more && named_whole(args))
+        more = name_sources_forget_matching(t, group_id, named_whole(args), &rows);
+    if (rows == 0)
         return fail(why, ERR_NOT_FOUND,
                     "the group has no recorded owner for this name. To reuse the name of a deleted version, "
                     "specify its hosted repository instead");
     *ret_result = json_pack("{s:I, s:b}", "files", (json_int_t)files, "more", more);
     return OK;
+}
+
+enum err op_owner_forget(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *member = arg_text(args, "member");
+
+    if (!member)
+        return owners_forget(t, args, ret_result, why);
+    enum err e = former_member_free(t, arg_int(args, "repo_id", 0), member, why);
+    if (e == OK)
+        *ret_result = json_pack("{s:i, s:b}", "files", 0, "more", false);
+    return e;
 }
 
 #define DELETE_FIRST(column)                                                                                 \

@@ -115,6 +115,8 @@ const char *caller_hidden(struct txn *t, const json_t *args, const char *const *
 /* retired.c: call it for each deleted file, so that nobody takes over its package. `name`: the
  * artifact's name, NULL for a hidden document. `type`: from retired_type. */
 void retired_add(struct txn *t, int64_t repo_id, const char *type, const char *path, const char *name);
+/* The package `name` (or NULL) was published to a hosted repository, which keeps its scope in the same way. */
+void scope_claim(struct txn *t, int64_t repo_id, const char *name);
 const char *retired_type(struct txn *t, int64_t repo_id); /* NULL: not hosted, nothing to remember */
 /* repo_key.c: deletes the signing keys of a repository. */
 void repo_keys_drop(struct txn *t, int64_t repo_id);

@@ -348,18 +348,20 @@ static struct package_stored stored_read(struct sql *q)
 }
 
 /* The index ignores case, so the key decides whether a name between `from` and `to` is the package. Among
- * generic files with the same name, the one at the top level is chosen, because that name is its path. */
+ * generic files with the same name, the one at the top level is chosen, because that name is its path. A
+ * deleted repository counts only if it is asked for by its id. */
 static void names_find(const struct finding *f, const char *from, const char *to)
 {
-    struct sql *q = sql_read(f->reader, "SELECT r.id, r.name, r.type, a.name, a.version, "
-                                        "iif(max(a.path = a.name), a.name, min(a.path)) "
-                                        "FROM artifact a INDEXED BY artifact_by_folded_name "
-                                        "CROSS JOIN repository r ON r.id = a.repo_id WHERE a.doc IS NOT NULL "
-                                        "AND a.name COLLATE NOCASE BETWEEN ?1 AND ?2 "
-                                        "AND (?4 = 0 OR a.repo_id = ?4) AND a.name IS NOT ?5 "
-                                        "GROUP BY r.id, a.name, a.version LIMIT ?3");
+    struct sql *q =
+        sql_read(f->reader, "SELECT a.repo_id, ifnull(r.name, ''), ifnull(r.type, ?6), a.name, a.version, "
+                            "iif(max(a.path = a.name), a.name, min(a.path)) "
+                            "FROM artifact a INDEXED BY artifact_by_folded_name "
+                            "LEFT JOIN repository r ON r.id = a.repo_id WHERE a.doc IS NOT NULL "
+                            "AND a.name COLLATE NOCASE BETWEEN ?1 AND ?2 "
+                            "AND a.repo_id = iif(?4 = 0, r.id, ?4) AND a.name IS NOT ?5 "
+                            "GROUP BY a.repo_id, a.name, a.version LIMIT ?3");
 
-    sql_bind(q, "ssiis", from, to, (int64_t)FOUND_MOST, f->repo_id, f->known_name);
+    sql_bind(q, "ssiiss", from, to, (int64_t)FOUND_MOST, f->repo_id, f->known_name, f->type);
     while (sql_row(q)) {
         struct package_stored s = stored_read(q);
         const char *key = package_key(f->arena, f->type, s.name);

@@ -8,6 +8,7 @@
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/policy/cooldown.h"
+#include "pantera/meta/repositories/name_source.h"
 #include "storage/meta/artifacts/objects.h"
 
 /* --- operations --- */
@@ -40,6 +41,15 @@ void retired_add(struct txn *t, int64_t repo_id, const char *type, const char *p
         return;
     add(t, repo_id, package_key(a, type, name));
     add(t, repo_id, arena_printf(a, "/%.*s/", (int)(slash ? slash - path : (long)strlen(path)), path));
+}
+
+void scope_claim(struct txn *t, int64_t repo_id, const char *name)
+{
+    const char *type = name && *name == '@' ? retired_type(t, repo_id) : NULL;
+    const char *scope = type ? package_scope(txn_arena(t), type, name) : NULL;
+
+    if (scope)
+        add(t, repo_id, scope);
 }
 
 bool retired_forget(struct txn *t, int64_t repo_id)

@@ -316,8 +316,9 @@ static json_t *pin_read(struct txn *t, const json_t *args, bool after)
 {
     if (after)
         return NULL;
-    return json_pack("{s:s*, s:s*, s:s*}", "package", arg_text(args, "package"), "version",
-                     arg_text(args, "version"), "path", arg_text(args, "path"));
+    return json_pack("{s:s*, s:s*, s:s*, s:s*}", "package", arg_text(args, "package"), "version",
+                     arg_text(args, "version"), "path", arg_text(args, "path"), "member",
+                     arg_text(args, "member"));
 }
 const struct audit_family audit_family_pin = { pin_name, pin_read };
 

@@ -61,10 +61,38 @@ static void group_enter(struct group_walk *w, const struct repo_settings *settin
             json_array_append(w->waiting, json_array_get(members, i - 1));
 }
 
+/* A login to a public registry only raises its rate limits. */
+static bool proxy_is_private(const char *type, const json_t *settings)
+{
+    const json_t *stated = json_object_get(settings, "private"), *remote;
+    bool is_limited = json_array_size(json_object_get(settings, "only_upstream")) > 0;
+    size_t i;
+
+    if (json_is_boolean(stated))
+        return json_is_true(stated);
+    json_array_foreach (json_object_get(settings, "remotes"), i, remote) {
+        bool has_credentials = json_object_get(remote, "username") || json_object_get(remote, "token") ||
+                               json_flag_at(remote, "aws");
+        if ((has_credentials || is_limited) && !type_has_preset(type, json_get_text(remote, "url")))
+            return true;
+    }
+    return false;
+}
+
+struct group_member group_member_of(int64_t id, const char *name, const char *type, const json_t *config)
+{
+    const json_t *settings = json_object_get(config, "repo");
+    struct group_member member = { .id = id, .name = name, .proxy = type_is_proxy(type) };
+
+    member.is_third_party = member.proxy || json_flag_at(settings, "third_party");
+    member.is_private = member.proxy ? proxy_is_private(type, settings) : !member.is_third_party;
+    member.is_limited = json_array_size(json_object_get(settings, "only_upstream")) > 0;
+    return member;
+}
+
 static void name_visit(struct group_walk *w, const char *name)
 {
-    struct sql *q = sql_txn(w->rows, "SELECT id, type, config, config ->> '$.repo.third_party' "
-                                     "FROM repository WHERE name = ?");
+    struct sql *q = sql_txn(w->rows, "SELECT id, type, config FROM repository WHERE name = ?");
     struct group *g = &w->group;
 
     texts_add(w->arena, &g->names, name);
@@ -72,15 +100,14 @@ static void name_visit(struct group_walk *w, const char *name)
     if (sql_row(q)) {
         const char *type = sql_str(q, 1, NULL);
         bool is_group = type[type_format_length(type)] && !type_is_proxy(type);
+        json_t *config = json_loads(sql_str(q, 2, NULL), 0, NULL);
         if (is_group) {
-            json_t *config = json_loads(sql_str(q, 2, NULL), 0, NULL);
             group_enter(w, repo_settings_of(w->arena, config));
-            json_decref(config);
         } else if (types_fit(w->type, type)) { /* in other formats, paths mean something else */
             g->members = arena_grow(w->arena, g->members, g->member_count, sizeof *g->members);
-            g->members[g->member_count++] = (struct group_member){ sql_int(q, 0), name, type_is_proxy(type),
-                                                                   type_is_proxy(type) || sql_int(q, 3) };
+            g->members[g->member_count++] = group_member_of(sql_int(q, 0), name, type, config);
         }
+        json_decref(config);
     }
     sql_end(q);
 }
@@ -94,6 +121,29 @@ static void hosted_first(struct arena *a, struct group *g)
             if (g->members[i].is_third_party + g->members[i].proxy == rank)
                 *next++ = g->members[i];
     g->members = sorted;
+}
+
+static int proxy_rank(const struct group_member *proxy)
+{
+    if (!proxy->is_private)
+        return 2;
+    return proxy->is_limited ? 0 : 1;
+}
+
+/* The other members keep their places. */
+static void private_proxies_first(struct arena *a, struct group *g)
+{
+    const struct group_member *listed = arena_memdup(a, g->members, g->member_count * sizeof *listed);
+    unsigned place = 0;
+
+    for (int rank = 0; rank < 3; rank++)
+        for (unsigned i = 0; i < g->member_count; i++) {
+            if (!listed[i].proxy || proxy_rank(&listed[i]) != rank)
+                continue;
+            while (!listed[place].proxy)
+                place++;
+            g->members[place++] = listed[i];
+        }
 }
 
 static struct group group_walk(struct txn *rows, struct arena *a, const char *type, const json_t *config)
@@ -118,6 +168,8 @@ static struct group group_walk(struct txn *rows, struct arena *a, const char *ty
     }
     if (strcmp(settings->order, "listed") != 0)
         hosted_first(a, &w.group);
+    if (group_proxy_count(&w.group) > 1)
+        private_proxies_first(a, &w.group);
     json_decref(w.waiting);
     json_decref(w.visited);
     return w.group;
@@ -178,4 +230,20 @@ unsigned group_proxy_count(const struct group *g)
     for (unsigned i = 0; i < g->member_count; i++)
         count += g->members[i].proxy;
     return count;
+}
+
+const struct group_member *group_member_find(const struct group *g, int64_t id)
+{
+    for (unsigned i = 0; i < g->member_count; i++)
+        if (g->members[i].id == id)
+            return &g->members[i];
+    return NULL;
+}
+
+const struct former_member *group_former_find(const struct group *g, int64_t id)
+{
+    for (unsigned i = 0; i < g->former_count; i++)
+        if (g->formers[i].id == id)
+            return &g->formers[i];
+    return NULL;
 }

@@ -24,6 +24,7 @@
 #include "storage/meta/artifacts/pin.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
+#include "storage/meta/repositories/name_records.h"
 
 #define NO_MEMBER "member repository '%s' does not exist"
 
@@ -290,7 +291,9 @@ enum err op_repo_put(struct txn *t, const json_t *args, json_t **ret_result, str
     e = secrets_seal(txn_arena(t), txn_seal_key(t), repository_aad(txn_arena(t), id), config, old, why);
     if (e)
         goto out;
+    const struct group_watch groups = members_of(old) ? group_watch_begin(t, id) : (struct group_watch){ 0 };
     row_write(t, id, exists, args, config);
+    group_watch_end(t, &groups);
     retention_note_change(t, id, old, config);
     deleted_review_repository(t, id, old, config);
     if (arg_text(args, "project") && (e = project_repo_add(t, arg_text(args, "project"), name, why)))
@@ -414,11 +417,13 @@ enum err op_repo_delete(struct txn *t, const json_t *args, json_t **ret_result, 
     if (json_is_true(json_object_get(args, "if_empty")) &&
         (has_artifacts(t, row.id) || has_restorable_files(t, row.id)))
         return fail_because(why, ERR_CONFLICT, CAUSE_NOT_EMPTY, "'%s' is not empty", name);
+    const struct group_watch groups = group_watch_begin(t, row.id);
     if (!deleted_repository_keep(t, row.id))
         repository_discard(t, row.id);
     check(!sql_do(t, "DELETE FROM repository WHERE id = ?", "i", row.id));
     stats_drop(t, row.id);
     members_rename(t, name, NULL);
+    group_watch_end(t, &groups);
     project_repo_renamed(t, name, NULL);
     webhooks_rename(t, name, NULL);
     return OK;
@@ -454,16 +459,28 @@ enum err op_repo_move(struct txn *t, const json_t *args, json_t **ret_result, st
     return OK;
 }
 
+/* The type of a group that keeps the names of this deleted hosted repository, or NULL. */
+static const char *keeper_type(struct txn *t, int64_t repo_id)
+{
+    return sql_text(t, txn_arena(t),
+                    "SELECT g.type FROM former_member f CROSS JOIN repository g ON g.id = f.group_id "
+                    "WHERE f.member_id = ? AND NOT f.is_proxy",
+                    repo_id);
+}
+
 /* Deletes files of a deleted repository, and counts them. True: more may be left. */
 static bool files_forget(struct txn *t, int64_t repo_id, int64_t *swept)
 {
-    struct sql *q = sql_txn(t, "SELECT path, blob_id FROM artifact WHERE repo_id = ?");
+    const char *type = keeper_type(t, repo_id);
+    struct sql *q =
+        sql_txn(t, "SELECT path, blob_id, iif(doc IS NULL, NULL, name) FROM artifact WHERE repo_id = ?");
     bool is_spent = false;
 
     sql_bind(q, "i", repo_id);
     while (!is_spent && sql_row(q)) {
         const char *path = sql_str(q, 0, txn_arena(t));
         int64_t blob = sql_int(q, 1);
+        retired_add(t, repo_id, type, path, sql_str(q, 2, txn_arena(t)));
         artifact_row_delete(t, repo_id, path);
         blob_unref(t, blob);
         properties_drop(t, repo_id, path);
@@ -477,7 +494,8 @@ static bool files_forget(struct txn *t, int64_t repo_id, int64_t *swept)
 static void repository_sweep(struct txn *t, int64_t repo_id, int64_t *swept)
 {
     if (index_queue_forget(t, repo_id) || files_forget(t, repo_id, swept) || cooldown_forget(t, repo_id) ||
-        upstream_forget(t, repo_id) || retired_forget(t, repo_id) || deleted_forget(t, repo_id) ||
+        upstream_forget(t, repo_id) || (!is_former_member(t, repo_id) && retired_forget(t, repo_id)) ||
+        former_members_forget(t, repo_id) || name_sources_forget(t, repo_id) || deleted_forget(t, repo_id) ||
         import_labels_forget(t, repo_id) || incomplete_releases_forget(t, repo_id) ||
         pins_forget(t, repo_id) || tag_history_forget(t, repo_id) || summaries_forget(t, repo_id) ||
         package_usage_forget(t, repo_id) || file_owners_forget(t, repo_id))

@@ -23,6 +23,7 @@ struct owned_release {
 };
 bool member_owns_release(struct meta_reader *r, int64_t group_id, int64_t member_id,
                          const struct owned_release *release);
+bool member_owns_package(struct meta_reader *r, int64_t group_id, int64_t member_id, const char *package);
 /* True if the group has served anything. */
 bool file_owners_exist(struct meta_reader *r, int64_t group_id);
 
@@ -38,6 +39,8 @@ void file_owners_each(struct meta_reader *r, int64_t group_id, const char *packa
 /* --- within an operation --- */
 
 struct txn;
+/* Does nothing if the path has an owner. `file->owner` is not read. */
+void file_owner_add(struct txn *t, int64_t group_id, int64_t member_id, const struct owned_file *file);
 /* Copies the digests of the proxy's file into the rows of all groups. */
 void file_owners_note_copy(struct txn *t, int64_t member_id, const char *path);
 /* For a deleted group or proxy. True: more may be left. */

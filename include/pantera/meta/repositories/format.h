@@ -82,6 +82,7 @@ struct meta_format {
     /* The normal form of a package's name, by which names are compared. NULL: the name itself. */
     const char *(*package_key)(struct arena *a, const char *package);
     bool has_namesakes; /* several packages can have one key, and only `identify` tells them apart */
+    bool has_scopes;    /* In "@corp/ui", "@corp" belongs to whoever publishes there (name_source.h). */
     bool stores_names_as_written; /* names with one key can be separate packages of a hosted repository */
     bool searches_stored_indexes; /* A file's path does not tell which index has it (file_want.indexes). */
     /* What the patterns in roles are compared with (registry/reach.h). */
@@ -131,6 +132,8 @@ struct meta_format {
 /* `find` gives the rules for a repository's type; NULL: there is no such type. Call it once, before the
  * cluster starts. Without it every type exists and has no rules (tools, unit tests). */
 void meta_set_formats(const struct meta_format *(*find)(const char *type));
+/* `has` answers type_has_preset. Without it, no type has presets. */
+void meta_set_presets(bool (*has)(const char *type, const char *url));
 
 const struct meta_format *type_rules(const char *type); /* or NULL */
 size_t type_format_length(const char *type);            /* of "x" in "x", "x-proxy" and "x-group" */
@@ -143,6 +146,7 @@ bool type_cooldown_is_opt_in(const char *type);
 const char *type_token_prefix(const char *type);
 bool type_conceals_names(const char *type);
 bool type_avoids_redirects(const char *type);
+bool type_has_preset(const char *type, const char *url); /* The URL is that of a built-in preset. */
 bool type_can_have_name(const char *type, const char *repo);
 /* An unknown type gives a zeroed identity. */
 struct file_identity file_identify(struct arena *a, const char *type, const char *path);

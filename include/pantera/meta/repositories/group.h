@@ -11,11 +11,33 @@
 #include "pantera/base/arena.h"
 #include "pantera/meta.h"
 
+/* A member's part in supplying one name (name_source.h). */
+enum name_standing {
+    STANDING_ORDINARY, /* It supplies the versions that it has. */
+    STANDING_CLAIMANT, /* If it has the name, the proxies after it become stand-ins. */
+    STANDING_STAND_IN, /* It supplies only a file with the digest that the name's source lists. */
+    STANDING_EXCLUDED,
+};
+
 struct group_member { /* a hosted repository or a proxy */
     int64_t id;
     const char *name;
     bool proxy;
-    bool is_third_party; /* Its names are not ours (policy/third_party.h). True for every proxy. */
+    bool is_third_party; /* Its packages come from elsewhere (policy/third_party.h). True for every proxy. */
+    bool is_private;     /* No stranger can publish there, so its names are ours. */
+    bool is_limited;     /* It has an only_upstream. */
+    /* These two are set only in the lists that are made for one name. */
+    bool lacks_name; /* Its upstream has said so. */
+    enum name_standing standing;
+};
+/* `config`: {"repo": {...}} of a repository that is no group. */
+struct group_member group_member_of(int64_t id, const char *name, const char *type, const json_t *config);
+
+struct former_member { /* a private one that has left */
+    int64_t id;
+    const char *name;
+    bool proxy;
+    const char *group_name; /* the one that it has left, which can be an inner group */
 };
 
 struct group_texts {
@@ -31,6 +53,11 @@ struct group {
     /* Patterns of packages, as package_key spells them. Inner groups add to `denied` only. */
     struct group_texts denied, allowed;
     struct group_texts only; /* of a proxy; empty: it has no such limit */
+    /* from group_recall */
+    int64_t id;
+    struct former_member *formers;
+    unsigned former_count;
+    bool is_adopting; /* Its names from before the upgrade to 0.9.0 are not all recorded yet. */
 };
 
 /* `config`: {"repo": {...}} of a group of that type. */
@@ -39,6 +66,8 @@ struct group group_resolve(struct meta_reader *r, struct arena *a, const char *t
 struct txn;
 struct group group_resolve_in(struct txn *t, const char *type, const json_t *config);
 unsigned group_proxy_count(const struct group *g);
+const struct group_member *group_member_find(const struct group *g, int64_t id);  /* or NULL */
+const struct former_member *group_former_find(const struct group *g, int64_t id); /* or NULL */
 
 /* Whether a package is ours, so that the group's proxies must not answer for it. */
 enum name_rule {
