@@ -641,6 +641,7 @@ static bool config_apply(const struct config *config)
 static void formats_connect(void)
 {
     meta_set_formats(format_rules);
+    meta_set_presets(format_has_preset);
     suite_set_kinds(format_suite);
 }
 

@@ -11,7 +11,9 @@
 #include "pantera/base/typed.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/repositories/dashboard.h"
+#include "pantera/meta/repositories/name_source.h"
 #include "pantera/meta/repositories/usage.h"
+#include "pantera/registry/document.h"
 #include "pantera/worker/address.h"
 
 enum { HOUR_MS = 3600000 };
@@ -103,6 +105,21 @@ static unsigned suspended_rules(struct http_request *req, const char *repo)
     return rules ? rules->warning_count : 0;
 }
 
+static void shared_names_add(struct http_request *req, const char *name, json_t *item)
+{
+    enum { NAMES_MAX = 10 };
+    const struct repo *repo = registry_repo(worker_of(req)->registry, name);
+    const char *names[NAMES_MAX];
+    unsigned count = repo ? shared_names_list(worker_of(req)->reader, &req->arena, registry_group(repo),
+                                              repo->type, NAMES_MAX, names)
+                          : 0;
+
+    if (count > 0)
+        json_object_set_new(item, "shared_names", json_array());
+    for (unsigned i = 0; i < count; i++)
+        json_array_append_new(json_object_get(item, "shared_names"), json_string(names[i]));
+}
+
 static json_t *item_json(struct http_request *req, const struct repository_figures *f, int64_t packages)
 {
     json_t *config = json_loads(f->config, 0, NULL), *repo = json_object_get(config, "repo");
@@ -123,6 +140,8 @@ static json_t *item_json(struct http_request *req, const struct repository_figur
         json_object_set_new(item, "upstream", upstream_json(worker_of(req)->reader, f->id, repo));
     if (json_object_get(repo, "retention"))
         json_object_set_new(item, "suspended_rules", json_integer(suspended_rules(req, f->name)));
+    if (json_object_get(repo, "members"))
+        shared_names_add(req, f->name, item);
     json_decref(config);
     return item;
 }

@@ -235,16 +235,22 @@ void free_version_post(struct http_request *req)
     const char *text = json_string_at(req->call->body, "path"), *path = NULL;
     const char *package = json_string_at(req->call->body, "package");
     const char *version = json_string_at(req->call->body, "version");
+    const char *member = json_string_at(req->call->body, "member");
 
     if (!repo || (text && !(path = path_read(req, repo, text, PATH_ANY))))
         return;
     bool is_group = repository_kind(repo) == REPO_GROUP;
+    if (member && (!is_group || path || package || version)) {
+        reply_fail_text(req, ERR_BAD_REQUEST, "'member' is only for groups, and must be sent alone");
+        return;
+    }
     if (is_group && package && version) {
         package = package_key(&req->arena, repo->type, package);
         version = version_key(&req->arena, repo->type, version);
     }
-    json_t *args = json_in(&req->arena, json_pack("{s:I, s:s*, s:s*, s:s*}", "repo_id", (json_int_t)repo->id,
-                                                  "path", path, "package", package, "version", version));
+    json_t *args = json_in(&req->arena,
+                           json_pack("{s:I, s:s*, s:s*, s:s*, s:s*}", "repo_id", (json_int_t)repo->id, "path",
+                                     path, "package", package, "version", version, "member", member));
     struct why why;
     enum err e = OK;
     if (!is_admin)

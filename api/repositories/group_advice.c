@@ -8,6 +8,7 @@
 #include "pantera/base/json.h"
 #include "pantera/meta/artifacts/file_owner.h"
 #include "pantera/meta/repositories/group.h"
+#include "pantera/meta/repositories/name_source.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/repositories/store_usage.h"
 
@@ -24,6 +25,20 @@ static int proxy_rank(const struct group *group, int64_t id)
     return -1;
 }
 
+static void leavers_advise(struct http_request *req, const char *name, const struct group *before,
+                           const struct group *after)
+{
+    for (unsigned i = 0; group_proxy_count(after) > 0 && i < before->member_count; i++) {
+        const struct group_member *member = &before->members[i];
+        if (!group_member_find(after, member->id) && may_see(req->principal, member->name) &&
+            member_has_names(worker_of(req)->reader, member))
+            reply_warn(req,
+                       "the package names of '%s' stay protected, so public upstreams cannot supply them. To "
+                       "give them up, run `pantera repo free %s %s`",
+                       member->name, name, member->name);
+    }
+}
+
 void advise_group_members(struct http_request *req, const char *name, const json_t *config)
 {
     struct meta_reader *reader = worker_of(req)->reader;
@@ -34,9 +49,7 @@ void advise_group_members(struct http_request *req, const char *name, const json
         return;
     struct group before = group_resolve(reader, a, row.type, json_in(a, json_loads(row.config, 0, NULL)));
     struct group after = group_resolve(reader, a, row.type, config);
-    if (before.only.count == 0 && after.only.count > 0)
-        reply_warn(req, "if a group has already served one of these names from another proxy, those versions "
-                        "keep coming from there. To change that, run `pantera package free GROUP NAME '*'`");
+    leavers_advise(req, name, &before, &after);
 
     bool has_records = file_owners_exist(reader, row.id);
     bool loses_proxy = false, demotes_proxy = false;
@@ -56,13 +69,10 @@ void advise_group_members(struct http_request *req, const char *name, const json
         reply_warn(req,
                    "versions that this group has served from a removed proxy will now come from its other "
                    "members, and may have different content");
-    if (demotes_proxy && has_records)
+    if (demotes_proxy)
         reply_warn(
             req,
             "versions that this group has already served keep coming from the same proxy. To apply the "
             "new order to them too, run `pantera package free %s '*' '*'`",
             name);
-    else if (demotes_proxy)
-        reply_warn(req, "this group has no recorded owners, so a proxy that now comes earlier can replace "
-                        "versions that the group has already served");
 }

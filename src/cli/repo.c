@@ -355,6 +355,20 @@ int cli_package_free(struct cli *cli, int argc, char **argv)
                          arena_printf(&cli->arena, "freed for %s %s", argv[1], argv[2]));
 }
 
+int cli_repo_free(struct cli *cli, int argc, char **argv)
+{
+    int code;
+
+    json_decref(cli_must(cli, "POST", arena_printf(&cli->arena, "%s/free", path_of(cli, argv[0])),
+                         json_pack("{s:s}", "member", argv[1]), &code));
+    if (code != CLI_OK)
+        return code;
+    cli->result = json_in(&cli->arena, json_pack("{s:s}", "member", argv[1]));
+    if (!cli->json)
+        printf("the proxies of '%s' may now supply the names of '%s'\n", argv[0], argv[1]);
+    return CLI_OK;
+}
+
 int cli_file_free(struct cli *cli, int argc, char **argv)
 {
     return files_request(cli, argv[0], "free", json_pack("{s:s}", "path", argv[1]), "freed");

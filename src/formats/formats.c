@@ -92,6 +92,20 @@ const struct meta_format *format_rules(const char *type)
     return f ? &f->rules : NULL;
 }
 
+/* Only the host counts: a public registry has many folders, such as those of PyTorch's builds. */
+bool format_has_preset(const char *type, const char *url)
+{
+    const struct format *f = format_of_type(type, NULL);
+
+    for (const struct upstream_preset *p = f ? f->clients->presets : NULL; p && p->name; p++) {
+        size_t origin_length = strlen("https://") + strcspn(p->url + strlen("https://"), "/");
+        if (strncasecmp(url, p->url, origin_length) == 0 &&
+            (!url[origin_length] || url[origin_length] == '/'))
+            return true;
+    }
+    return false;
+}
+
 const struct format *format_by_root(const char *segment, size_t length)
 {
     for (size_t i = 0; i < FORMATS; i++)

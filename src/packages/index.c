@@ -121,8 +121,8 @@ void package_left_out(const struct document_request *q, struct document_answer *
 
 /* --- files --- */
 
-enum err package_locate(const struct document_source *index, const struct file_want *want, struct arena *a,
-                        struct file_facts *ret, struct why *why)
+static enum err index_read(const struct document_source *index, const struct file_want *want, struct arena *a,
+                           struct releases *ret, struct why *why)
 {
     struct document_request q = { .kind = want->index->kind,
                                   .repo = index->repo,
@@ -131,8 +131,24 @@ enum err package_locate(const struct document_source *index, const struct file_w
                                   .package = want->package,
                                   .variant = want->index->variant,
                                   .arena = a };
+
+    return source_read(index, &q, ret, why);
+}
+
+enum err package_find_any(const struct document_source *list, const struct file_want *want, struct arena *a,
+                          struct file_facts *ret, struct why *why)
+{
     struct releases all;
-    enum err e = source_read(index, &q, &all, why);
+    enum err e = index_read(list, want, a, &all, why);
+
+    return e == OK && all.count == 0 ? ERR_NOT_FOUND : e;
+}
+
+enum err package_locate(const struct document_source *index, const struct file_want *want, struct arena *a,
+                        struct file_facts *ret, struct why *why)
+{
+    struct releases all;
+    enum err e = index_read(index, want, a, &all, why);
 
     for (unsigned i = 0; !e && i < all.count; i++)
         for (unsigned f = 0; f < all.list[i].file_count; f++) {
@@ -144,7 +160,7 @@ enum err package_locate(const struct document_source *index, const struct file_w
                                         .released_ms = all.list[i].released_ms,
                                         .package = want->package,
                                         .version = all.list[i].version };
-            if (f == 0 && q.kind->recalls)
+            if (f == 0 && want->index->kind->recalls)
                 ret->entry = upstream_release_write(a, &all.list[i]);
             return OK;
         }

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "pantera/meta/repositories/read_only.h"
-#include "pantera/reply/explain.h"
 #include "src/registry/members.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/policy/notation.h"
@@ -41,21 +40,53 @@ bool member_denies(struct registry *r, struct arena *a, const struct group_membe
     return proxy && !registry_asks_upstream(r, a, proxy, package, NULL);
 }
 
+void members_with_stand_ins(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
+                            package_owns *owns, struct members *ret)
+{
+    const struct group *group = &repo_entry_of(repo)->rules.group;
+    const struct name_decision name = name_decide(r, a, repo, package, owns);
+
+    *ret = (struct members){ .list = arena_alloc(a, (group->member_count + 1) * sizeof *ret->list),
+                             .ours = name.is_ours,
+                             .claim = name.claim };
+    for (unsigned i = 0; i < group->member_count; i++) {
+        struct group_member m = group->members[i];
+        m.standing = decision_standing(&name, group, &m);
+        ret->withholds |= m.proxy && m.standing >= STANDING_STAND_IN;
+        if (m.standing == STANDING_EXCLUDED || member_denies(r, a, &m, package))
+            continue;
+        m.name = arena_strdup(a, m.name);
+        ret->list[ret->count++] = m;
+    }
+}
+
+void members_drop_stand_ins(struct members *m)
+{
+    unsigned kept = 0;
+
+    for (unsigned i = 0; i < m->count; i++)
+        if (m->list[i].standing != STANDING_STAND_IN)
+            m->list[kept++] = m->list[i];
+    m->count = kept;
+}
+
 void members_of(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
                 package_owns *owns, struct members *ret)
 {
-    const struct group *group = &repo_entry_of(repo)->rules.group;
+    members_with_stand_ins(r, a, repo, package, owns, ret);
+    members_drop_stand_ins(ret);
+}
 
-    *ret = (struct members){ .list = arena_alloc(a, (group->member_count + 1) * sizeof *ret->list),
-                             .ours = repository_kind(repo) == REPO_GROUP &&
-                                     !registry_asks_upstream(r, a, repo, package, owns) };
-    for (unsigned i = 0; i < group->member_count; i++) {
-        const struct group_member *m = &group->members[i];
-        if ((m->is_third_party && ret->ours) || member_denies(r, a, m, package))
-            continue;
-        ret->list[ret->count++] =
-            (struct group_member){ m->id, arena_strdup(a, m->name), m->proxy, m->is_third_party };
+struct members members_copy(struct arena *a, const struct members *m)
+{
+    struct members copy = *m;
+
+    copy.list = arena_alloc(a, (m->count + 1) * sizeof *copy.list);
+    for (unsigned i = 0; i < m->count; i++) {
+        copy.list[i] = m->list[i];
+        copy.list[i].name = arena_strdup(a, m->list[i].name);
     }
+    return copy;
 }
 
 const struct group *registry_group(const struct repo *repo)
@@ -71,68 +102,6 @@ bool members_may_conceal(const struct repo *repo)
         if (rules->remotes[i].refuses_unknown)
             return true;
     return rules->kind == REPO_GROUP || type_conceals_names(repo->type);
-}
-
-static bool is_beyond_limit(struct arena *a, const struct repo *proxy, const char *package)
-{
-    const struct group *names = registry_group(proxy);
-
-    return names->only.count > 0 && !proxy_limit_includes(names, package_key(a, proxy->type, package));
-}
-
-bool member_is_responsible(struct arena *a, const struct repo *proxy, const char *package)
-{
-    return proxy && package && registry_group(proxy)->only.count > 0 && !is_beyond_limit(a, proxy, package);
-}
-
-void members_note_unapproved(struct registry *r, struct arena *a, const struct repo *repo,
-                             const char *package, struct why *why)
-{
-    if (!repo || !package || why_cause(why))
-        return;
-    /* The last proxy is the public one. An earlier one with a limit has private names, and no allowlist. */
-    const struct repo *last = NULL;
-    const struct group *group = registry_group(repo);
-    for (unsigned i = group->member_count; !last && i-- > 0;)
-        if (group->members[i].proxy)
-            last = member_repo(r, &group->members[i]);
-    if (last && is_beyond_limit(a, last, package))
-        fail_because(why, ERR_NOT_FOUND, CAUSE_NOT_APPROVED,
-                     "'%.100s' not found. The proxy '%s' serves only approved names; an administrator can "
-                     "add this one to its only_upstream",
-                     package, last->name);
-}
-
-void members_explain(struct http_request *req, const struct repo *repo, const struct members *m,
-                     const char *package)
-{
-    const struct group *group = registry_group(repo);
-
-    if (!req->explanation)
-        return;
-    struct registry *r = worker_of(req)->registry;
-    for (unsigned i = 0; i < group->member_count; i++) {
-        const struct group_member *member = &group->members[i];
-        if (!member_denies(r, &req->arena, member, package))
-            continue;
-        if (is_beyond_limit(&req->arena, member_repo(r, member), package))
-            explain(req, "ownership", member->name, EXPLAIN_SKIPPED,
-                    "the name '%.100s' is not in this proxy's only_upstream", package);
-        else
-            explain(req, "ownership", member->name, EXPLAIN_SKIPPED,
-                    "the name '%.100s' matches this proxy's deny_upstream", package);
-    }
-    if (repository_kind(repo) != REPO_GROUP)
-        return;
-    if (m->ours)
-        explain(req, "ownership", repo->name, EXPLAIN_PASSED,
-                "the name '%.100s' belongs to your organization, so it is never requested from an upstream",
-                package);
-    else if (package)
-        explain(req, "ownership", repo->name, EXPLAIN_PASSED,
-                "no hosted member owns the name '%.100s', so the group's proxies can be queried", package);
-    for (unsigned i = 0; i < m->count; i++)
-        explain(req, "member", m->list[i].name, EXPLAIN_PASSED, "position %u in the lookup order", i + 1);
 }
 
 static const struct repo **repos_of(struct registry *r, struct arena *a, const struct members *all,

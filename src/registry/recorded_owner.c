@@ -6,6 +6,7 @@
  *   owner_of_release   the owner of the other files of a *release*: a version, or one build of a snapshot
  *   owner_record       writes the row after a download. No request waits for that, and if the write is
  *                      dropped, a later download repeats it.
+ *   name_record        does the same for the name that a private proxy has supplied (ADR 0042).
  *
  * A *position* is an index into the group's members. members->count means that there is no such member. */
 #include "src/registry/recorded_owner.h"
@@ -55,13 +56,19 @@ static struct cached_owner owner_load(struct registry *r, int64_t group_id, cons
     return owner;
 }
 
+/* A stand-in has lost the name, and with it the versions that it has supplied. */
+static bool may_own(const struct members *members, unsigned position)
+{
+    return position < members->count && members->list[position].standing != STANDING_STAND_IN;
+}
+
 struct version_owner owner_of_path(struct registry *r, const struct repo *group,
                                    const struct members *members, const char *path)
 {
     struct file_owner row = owner_load(r, group->id, path).row;
     unsigned position = members_position(members, row.member_id);
 
-    return (struct version_owner){ position < members->count, position, row.digests };
+    return (struct version_owner){ may_own(members, position), position, row.digests };
 }
 
 static struct owned_release release_of(struct arena *a, const struct repo *group,
@@ -110,7 +117,8 @@ static unsigned release_owner_position(struct meta_reader *r, int64_t group_id, 
                                        const struct owned_release *release)
 {
     for (unsigned i = 0; i < members->count; i++)
-        if (members->list[i].proxy && member_owns_release(r, group_id, members->list[i].id, release))
+        if (members->list[i].proxy && may_own(members, i) &&
+            member_owns_release(r, group_id, members->list[i].id, release))
             return i;
     return members->count;
 }
@@ -123,7 +131,7 @@ struct version_owner owner_of_release(struct registry *r, struct arena *a, const
 
     if (position == members->count)
         position = members_position(members, unwritten_owner_get(unwritten_key(a, group->id, &release)));
-    return (struct version_owner){ .is_known = position < members->count, .position = position };
+    return (struct version_owner){ .is_known = may_own(members, position), .position = position };
 }
 
 struct version_owner owner_of_stored_release(struct meta_reader *r, struct arena *a, const struct repo *group,
@@ -194,12 +202,12 @@ static void on_recorded(struct proposal *p)
     proposal_discard(p);
 }
 
-static void record_propose(struct worker *w, json_t *args)
+static void record_propose(struct worker *w, const char *op, json_t *args)
 {
     struct proposal *p = malloc(sizeof *p);
 
     check(p != NULL);
-    *p = (struct proposal){ .op = "owner.record", .args = args, .home = &w->loop, .on_done = on_recorded };
+    *p = (struct proposal){ .op = op, .args = args, .home = &w->loop, .on_done = on_recorded };
     write_count++;
     cluster_propose(w->cluster, p);
 }
@@ -243,5 +251,56 @@ void owner_record(struct http_request *req, const struct repo_ref *repo, const s
                              file->path, "member_id", (json_int_t)member->id, "package", release.package,
                              "version", release.version, "replaces", (json_int_t)known.row.member_id);
     if (args)
-        record_propose(w, args);
+        record_propose(w, "owner.record", args);
+}
+
+/* The key begins with a blank, so that it differs from the paths in the same cache. */
+static bool name_write_is_due(struct arena *a, int64_t group_id, const char *name, int64_t member_id)
+{
+    struct cache_key key =
+        cache_key_of_text(group_id, arena_printf(a, " %lld %s", (long long)member_id, name));
+    struct cached_owner last,
+        next = { .stamp = gen_get(GEN_PURGE, (uint64_t)group_id), .retry_at_ms = clock_mono_ms() + RETRY_MS };
+
+    if (shared_cache_get(CACHE_FILE_OWNERS, key, &last, sizeof last) && last.stamp == next.stamp &&
+        clock_mono_ms() < last.retry_at_ms)
+        return false;
+    shared_cache_put(CACHE_FILE_OWNERS, key, &next, sizeof next);
+    return true;
+}
+
+void name_source_record(struct worker *w, int64_t group_id, const char *name, int64_t member_id)
+{
+    struct arena a;
+
+    arena_init(&a);
+    bool is_due = write_count < WRITES_MAX && !w->registry->closing &&
+                  name_write_is_due(&a, group_id, name, member_id) &&
+                  !name_source_exists(w->reader, group_id, name, member_id);
+    arena_release(&a);
+    json_t *args = is_due ? json_pack("{s:I, s:s, s:I}", "repo_id", (json_int_t)group_id, "name", name,
+                                      "member_id", (json_int_t)member_id)
+                          : NULL;
+    if (args)
+        record_propose(w, "name.record", args);
+}
+
+void name_record(struct http_request *req, const struct repo_ref *group, const struct members *members,
+                 const struct group_member *member, const char *package)
+{
+    const struct name_claim *claim = &members->claim;
+    struct worker *w = worker_of(req);
+
+    if (claim->kind == CLAIM_OPEN || !member->proxy || member->standing >= STANDING_STAND_IN || !package ||
+        req->explanation)
+        return;
+    bool is_recorded = claim->kind == CLAIM_PROXY && claim_has_source(claim, member->id);
+    const struct repo *repo = is_recorded ? NULL : repo_ref_get(w->registry, group);
+    if (!repo || registry_group(repo)->is_adopting)
+        return;
+    const char *scope = package_scope(&req->arena, repo->type, package);
+    if (member->standing == STANDING_CLAIMANT)
+        name_source_record(w, repo->id, package_key(&req->arena, repo->type, package), member->id);
+    if (scope && claim->kind != CLAIM_SCOPE && !claim_has_source(claim, member->id))
+        name_source_record(w, repo->id, scope, member->id);
 }

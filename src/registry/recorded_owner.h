@@ -24,6 +24,13 @@ void owner_move_first(struct members *members, struct version_owner *owner);
 /* The same, with a step for `explain`. */
 void owner_put_first(struct http_request *req, struct members *members, struct version_owner *owner);
 
+/* The group has served `package` from `member`, which is one of `members`. Records the name if that member is
+ * a claimant, and the package's scope if nobody has claimed it. */
+void name_record(struct http_request *req, const struct repo_ref *group, const struct members *members,
+                 const struct group_member *member, const char *package);
+/* `name` is a key or a scope. No request waits for the row. */
+void name_source_record(struct worker *w, int64_t group_id, const char *name, int64_t member_id);
+
 /* The error for a file that its recorded owner no longer has. Returns NOT_FOUND. */
 enum err owner_lacks_file(struct arena *a, const char *group, const char *owner,
                           const struct served_file *file, struct why *why);

@@ -12,11 +12,11 @@
 #include "pantera/meta/artifacts/file_owner.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/policy/cooldown.h"
+#include "pantera/meta/repositories/name_source.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/registry/document.h"
 #include "pantera/meta/contents/refusal.h"
-#include "pantera/meta/policy/third_party.h"
 #include "src/registry/internal.h"
 
 #define GRACE_MOST_MS (10ll * 60 * 1000)
@@ -78,6 +78,7 @@ static void group_load(struct registry *r, struct repo_entry *e)
     const struct repo_settings *s = e->pub.settings;
 
     e->rules.group = group_resolve(r->worker->reader, &e->arena, e->pub.type, e->config);
+    group_recall(r->worker->reader, &e->arena, e->pub.id, &e->rules.group);
     /* A group that is down to one proxy keeps its records current, in case another one returns. */
     e->rules.records_owners =
         group_proxy_count(&e->rules.group) > 1 || file_owners_exist(r->worker->reader, e->pub.id);
@@ -97,8 +98,7 @@ struct digest_values registry_accepted(const struct repo *proxy, const char *pat
 
 void rules_load(struct registry *r, struct repo_entry *e)
 {
-    struct group_member self = { e->pub.id, e->pub.name, type_is_proxy(e->pub.type),
-                                 config_is_third_party(e->pub.type, e->pub.settings) };
+    struct group_member self = group_member_of(e->pub.id, e->pub.name, e->pub.type, e->config);
 
     e->rules.kind = repo_kind_of(e->pub.type);
     e->rules.group =

@@ -2,6 +2,7 @@
 /* Proposes the operations that delete old rows, step by step, for as long as they find some. The settled time
  * (meta/time.h) decides what is old, because a clock that jumps must not delete anything. */
 #include "pantera/meta/accounts/token.h"
+#include "pantera/meta/addition.h"
 #include "pantera/meta/artifacts/blob.h"
 #include "pantera/meta/artifacts/deleted.h"
 #include "pantera/meta/downloads/record.h"
@@ -9,6 +10,7 @@
 #include "pantera/meta/artifacts/session.h"
 #include "pantera/meta/audit/audit.h"
 #include "pantera/meta/backup.h"
+#include "pantera/meta/repositories/name_source.h"
 #include "pantera/meta/time.h"
 #include "pantera/registry/upkeep.h"
 
@@ -44,6 +46,13 @@ static void sweep_older(struct periodic_run *run, const char *op, int64_t keep_m
 void repositories_sweep(struct periodic_run *run)
 {
     sweep(run, "repo.sweep", sweep_pending(run->worker->reader));
+}
+
+void served_files_adopt(struct periodic_run *run)
+{
+    struct meta_reader *r = run->worker->reader;
+
+    sweep(run, "owner.adopt", adoption_is_due(r) && meta_op_available(r, "owner.adopt"));
 }
 
 void tokens_sweep(struct periodic_run *run)

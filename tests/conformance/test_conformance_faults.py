@@ -203,7 +203,7 @@ def test_a_member_that_refuses_unknown_names_hides_no_other(lib, kind, status):
 
 def assert_error_or_warning(lib, bad, status):
     """The index of a group with the member `bad` is an error, or with partial_indexes names that member."""
-    good = lib.place.proxy(lib.kind, lib.hosted)
+    good = lib.place.proxy(lib.kind, lib.hosted, private=False)
     got = lib.kind.index(lib.admin, lib.group(bad, good), lib.name)
     assert got.status == status, got
     partial = lib.group(bad, good, partial_indexes=True)
@@ -214,13 +214,15 @@ def assert_error_or_warning(lib, bad, status):
 
 @pytest.mark.costly
 @formats(lambda kind: kind.has_index)
+@pytest.mark.upgraded
 def test_wrong_credentials_of_a_member_stay_visible(lib):
     lib.relay.token = "right"
-    assert_error_or_warning(lib, lib.proxy({"token": "expired"}), 403)
+    assert_error_or_warning(lib, lib.proxy({"token": "expired"}, private=False), 403)
 
 
 @pytest.mark.costly
 @formats(lambda kind: kind.has_index)
+@pytest.mark.upgraded
 def test_an_outage_of_a_member_stays_visible(lib):
     lib.relay.every = lib.relay.status(400)  # a 5xx would also pause the remote, which changes the status
     assert_error_or_warning(lib, lib.proxy(), 502)
@@ -229,6 +231,7 @@ def test_an_outage_of_a_member_stays_visible(lib):
 @pytest.mark.costly
 @formats(lambda kind: kind.has_index)
 @pytest.mark.parametrize("spoil", [Answer.become_web_page, Answer.become_noise])
+@pytest.mark.upgraded
 def test_an_unreadable_member_does_not_vanish_silently(lib, spoil):
     lib.relay.change = lambda answer: answer.status == 200 and spoil(answer)
     assert_error_or_warning(lib, lib.proxy(), 502)

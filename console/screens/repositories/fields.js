@@ -21,7 +21,7 @@ const SECTIONS = Object.entries({
   pulls: /^pulls\./,
   cache: /^cache\./,
   cleanup: /^(retention|keep_deleted)$/,
-  resolving: /^(order|deny_upstream|only_upstream|allow_upstream|partial_indexes)$/,
+  resolving: /^(order|private|deny_upstream|only_upstream|allow_upstream|partial_indexes)$/,
   format: /./,
 });
 

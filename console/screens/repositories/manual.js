@@ -23,6 +23,7 @@ export const EXPLANATIONS = {
   'protect_immutable_tags': 'docs/guide/promotion.md#protect-tags-from-deletion',
   'proxy advisories.refuse_from': 'docs/guide/vulnerabilities.md#blocking-vulnerable-versions',
   'proxy only_upstream': 'docs/guide/repositories.md#limiting-a-proxy-to-certain-names',
+  'proxy private': 'docs/guide/repositories.md#private-packages-behind-a-proxy',
   'proxy deny_upstream': 'docs/guide/repositories.md#private-packages-behind-a-proxy',
   'proxy quota': 'docs/guide/repositories.md#limiting-the-cache',
   'proxy retention': 'docs/guide/repositories.md#limiting-the-cache',

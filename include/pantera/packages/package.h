@@ -347,11 +347,14 @@ void package_about(struct http_request *req, const struct repo *repo, const char
 /* The first members of a document_kind for the index of one package. The kind adds `parse` and `render`, and
  * its documents have the folder's name as `package`. */
 #define PACKAGE_INDEX(its_name, its_limit)                                                                   \
-    .name = (its_name), .limit = (its_limit), .hosted = package_hosted, .compose = package_compose
+    .name = (its_name), .limit = (its_limit), .hosted = package_hosted, .compose = package_compose,          \
+    .find_package = package_find_any
 /* Functions of PACKAGE_INDEX. */
 const char *package_hosted(struct arena *a, const char *path, const char *package);
 enum err package_compose(const struct document_request *q, const struct document_source *sources,
                          unsigned count, struct buf *ret, struct document_answer *answer, struct why *why);
+enum err package_find_any(const struct document_source *list, const struct file_want *want, struct arena *a,
+                          struct file_facts *ret, struct why *why);
 /* For `render`: tells the client in the header X-Pantera-Left-Out that the index lacks this version, because
  * clients cannot read its entry. */
 void package_left_out(const struct document_request *q, struct document_answer *answer, const char *version);

@@ -33,6 +33,10 @@ bool registry_denies_names(const struct repo *proxy);
 bool registry_may_reveal_name(struct registry *r, struct arena *a, const struct repo *repo,
                               const char *package, package_owns *owns);
 
+/* True if the group `repo` has recorded that the name comes from a private proxy. */
+bool registry_name_has_source(struct registry *r, struct arena *a, const struct repo *repo,
+                              const char *package, package_owns *owns);
+
 /* registry_forward for a search. Fails with NOT_FOUND if `proxy` denies a word of the request's query. */
 void registry_forward_search(struct http_request *req, const struct repo *proxy, const char *url_path,
                              registry_fail_cb *failed);

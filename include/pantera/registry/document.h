@@ -15,8 +15,8 @@
  *
  *   local   file → the artifact
  *   proxy   file → from the cache, or fetched: the client gets the bytes while they are stored
- *   group   file → the member that owns its version (version_owner.h). If a hosted member has the
- *                  package, no upstream is asked. */
+ *   group   file → the member that owns its version (version_owner.h). If a private member has
+ *                  the package, no other upstream is asked. */
 #ifndef PANTERA_DOCUMENT_H
 #define PANTERA_DOCUMENT_H
 
@@ -166,6 +166,7 @@ struct document_date {
 enum { DOCUMENT_DATES = 64, CATALOG_DATES = 131072 }; /* for each source */
 
 struct entry_owners;
+struct name_owners;
 struct recall;
 struct target;
 struct waiting_target;
@@ -176,7 +177,9 @@ struct document_source {
     unsigned position; /* among the group's members */
     bool proxied;      /* bytes from upstream; false: from document_kind.source */
     bool is_own;       /* hosted, and without `third_party`: its names hide those of other members */
-    const char *data;  /* never NULL; "" if the bytes are in a file */
+    bool is_private_proxy;
+    struct name_owners *name_owners; /* for name_rules_allow; NULL: no other proxy competes for names */
+    const char *data;                /* never NULL; "" if the bytes are in a file */
     size_t size;
     bool in_file; /* only for kinds that are `streamed`: document_input reads both */
     int fd;
@@ -213,6 +216,7 @@ struct document_request {
     /* `compose` may call spool_drain for its result, which then does not stay in memory; or NULL */
     struct spool *spool;
     struct entry_owners *owners; /* for admit.h; NULL: no member competes with another */
+    struct name_owners *name_owners;
 };
 /* A composed document can consist of several files that belong together, such as a signed text and the
  * indexes whose digests it contains. The document is their joined bytes; document.file chooses the one to
@@ -312,6 +316,10 @@ struct document_kind { /* static const; one for each kind of index */
      * this document. Or NULL. */
     enum err (*locate_undated)(const struct document_source *index, const struct file_want *want,
                                struct arena *a, struct file_facts *ret, struct why *why);
+    /* For a list of versions: whether it has any of want->package, so that a private proxy owns the name.
+     * NOT_FOUND: it has none. In the sandbox, like file_want.locate. NULL: the document does not tell. */
+    enum err (*find_package)(const struct document_source *list, const struct file_want *want,
+                             struct arena *a, struct file_facts *ret, struct why *why);
     /* For indexes that are split: writes the documents that `s` refers to (pages) to `ret`, at most `room`,
      * those of an upstream with absolute URLs. Their `path` must change with their content, so that an old
      * page is never combined with a new index. Parts can have parts. On a pool thread. */
@@ -378,7 +386,9 @@ struct document {
      * they get it while this node remembers it. */
     const char *file;
     package_owns *owns; /* NULL: the default, see package_owns */
-    bool composed;      /* of a part, or an index for `locate`: the reader gets the result of compose */
+    /* If the document describes only one version: the list of all, with `find_package`. Or NULL. */
+    const struct document *version_list;
+    bool composed; /* of a part, or an index for `locate`: the reader gets the result of compose */
     /* Upstream may lack this API, and say so with 400, 405 or 406. A part that the repository lacks is empty,
      * and does not fail the whole source. */
     bool optional;
@@ -474,8 +484,9 @@ struct file_want {
     const struct document *index;
     enum err (*locate)(const struct document_source *index, const struct file_want *want, struct arena *a,
                        struct file_facts *ret, struct why *why); /* NOT_FOUND: it has no such file */
-    /* If `index` describes only this file: the list of the package's versions. When upstream fails, `locate`
-     * reads its stored copy, to tell whether the proxy owns the version. Or NULL. */
+    /* If `index` describes only this file: the list of the package's versions. It tells whether a private
+     * proxy owns the name. When upstream fails, `locate` reads its stored copy, to tell whether the proxy owns
+     * the version. Or NULL. */
     const struct document *version_list;
     /* `locate` only looks up a key in a large table that `compose` has made, and checks its bounds. It runs
      * in the server, because copying the table for each file would cost much more than the search. */

@@ -6,8 +6,8 @@
 #include "pantera/worker/periodic.h"
 
 /* --- sweeps.c --- */
-periodic_fn settled_time_advance, repositories_sweep, tokens_sweep, imports_sweep, audit_log_sweep,
-    upload_sessions_sweep, deleted_files_sweep, download_records_sweep;
+periodic_fn settled_time_advance, repositories_sweep, served_files_adopt, tokens_sweep, imports_sweep,
+    audit_log_sweep, upload_sessions_sweep, deleted_files_sweep, download_records_sweep;
 
 /* --- space/report.c and space/relief.c --- */
 periodic_fn shortages_report, shortages_relieve;

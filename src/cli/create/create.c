@@ -230,6 +230,18 @@ static int members_edit(struct cli *cli, const char *name, json_t *keys, const j
     return CLI_OK;
 }
 
+/* Extends the list that --set gives, or else the stored one. */
+static void allowed_names_add(struct cli *cli, json_t *keys, const json_t *stored)
+{
+    json_t *before =
+        json_object_get(json_object_get(keys, "allow_upstream") ? keys : stored, "allow_upstream");
+    json_t *patterns = json_array();
+
+    json_array_extend(patterns, before);
+    (void)cli_list_edit(cli, patterns, "allow-upstream", "");
+    json_object_set_new(keys, "allow_upstream", patterns);
+}
+
 /* The server would accept a misspelled key, and the setting would stay in effect. */
 static int unset_keys_check(const struct cli *cli, const char *name, const json_t *stored)
 {
@@ -249,7 +261,8 @@ int cli_repo_edit(struct cli *cli, int argc, char **argv)
 
     if (!keys)
         return CLI_USAGE;
-    if (json_object_size(keys) == 0 && !edits_members && !cli_option(cli, "remote-key")) {
+    bool edits_lists = edits_members || cli_option(cli, "remote-key") || cli_option(cli, "allow-upstream");
+    if (json_object_size(keys) == 0 && !edits_lists) {
         cli_say("specify what to change, such as --set quota=10GB; see `pantera help repo edit`");
         return CLI_USAGE;
     }
@@ -262,6 +275,8 @@ int cli_repo_edit(struct cli *cli, int argc, char **argv)
         code = members_edit(cli, argv[0], keys, stored);
     if (code != CLI_OK)
         return code;
+    if (cli_option(cli, "allow-upstream"))
+        allowed_names_add(cli, keys, stored);
     if (!json_object_get(keys, "type"))
         json_object_set(keys, "type", json_object_get(stored, "type"));
     return update(cli, argv[0], keys, stored, get.etag);

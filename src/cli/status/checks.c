@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/text.h"
 #include "src/cli/status/status.h"
 
 enum {
@@ -184,6 +185,22 @@ static void quota_note(struct status_run *run, const json_t *repo)
                 cli_size_text(a, json_number_value(json_object_get(repo, "quota"))), name);
 }
 
+static void shared_names_note(struct status_run *run, const json_t *repo)
+{
+    const json_t *names = json_object_get(repo, "shared_names"), *name;
+    const char *group = json_get_text(repo, "name");
+    size_t i;
+
+    json_array_foreach (names, i, name) {
+        const char *quoted = shell_quote(&run->cli->arena, json_string_value(name));
+        status_note(
+            run, STATUS_WARNING,
+            "'%s' serves %s from a private proxy and from another one; review it. If both are yours, run "
+            "`pantera repo edit %s --allow-upstream %s`. If not, run `pantera package free %s %s '*'`",
+            group, quoted, group, quoted, group, quoted);
+    }
+}
+
 static void repositories_evaluate(struct status_run *run)
 {
     const json_t *page, *repo;
@@ -204,6 +221,7 @@ static void repositories_evaluate(struct status_run *run)
                 status_note(run, STATUS_WARNING, "'%s' has suspended retention rules", name);
             if (json_flag_at(repo, "nearly_full"))
                 quota_note(run, repo);
+            shared_names_note(run, repo);
         }
     } while (json_flag_at(page, "hasMore") && i > 0);
 }

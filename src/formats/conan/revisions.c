@@ -208,6 +208,7 @@ static const struct document_kind revisions_index = {
     .limit = MIB(4),
     .hosted = revisions_hosted,
     .compose = package_compose,
+    .find_package = package_find_any,
     .parse = revisions_parse,
     .render = revisions_render,
     .read_fields = fields_read,
@@ -217,6 +218,7 @@ static const struct document_kind latest_index = {
     .limit = MIB(4),
     .hosted = revisions_hosted,
     .compose = latest_compose,
+    .find_package = package_find_any,
     .parse = revisions_parse,
     .render = latest_render,
 };

@@ -210,6 +210,8 @@ bool remote_owns(struct registry *r, struct arena *a, const struct repo *repo, c
 void remote_blob(struct oci_call *c, const struct repo *repo, const struct oci_digest *digest);
 /* registry_judges for the image of the call, under each of its names. */
 bool remote_judges(struct oci_call *c, const struct repo *repo);
+/* Tells whether an upstream has the image under any tag. */
+const struct document *remote_first_tags(struct arena *a, const char *image);
 void remote_tags(struct oci_call *c, const struct repo *repo);
 /* library.c: c->image, or its name below library/ if only a third-party repository has that. */
 const char *library_name(struct oci_call *c, const struct repo *repo);

@@ -78,12 +78,16 @@ bool library_name_is_certain(const struct oci_call *c)
 }
 
 /* True if a second attempt with the full name could succeed after the error `e`. */
-static bool full_name_may_help(struct oci_call *c, const struct repo *repo, enum err e, const char *full)
+static bool full_name_may_help(struct oci_call *c, const struct repo *repo, enum err e, const struct why *why,
+                               const char *full)
 {
     struct registry *r = worker_of(c->req)->registry;
     const struct repo **proxies = registry_members(r, &c->req->arena, repo, REPO_PROXY);
 
     if (!*proxies || !registry_may_reveal_name(r, &c->req->arena, repo, c->image, remote_owns))
+        return false;
+    if (why_cause(why) == CAUSE_PRIVATE_NAME ||
+        registry_name_has_source(r, &c->req->arena, repo, c->image, remote_owns))
         return false;
     if (means_unknown_name(e))
         return true;
@@ -104,7 +108,7 @@ void remote_failed(struct oci_call *c, enum err e, const struct why *why, const 
     bool meets_allowlist =
         why_cause(why) == CAUSE_NOT_APPROVED || why_cause(&c->short_why) == CAUSE_NOT_APPROVED;
 
-    if (repo && !strchr(c->image, '/') && full_name_may_help(c, repo, e, full)) {
+    if (repo && !strchr(c->image, '/') && full_name_may_help(c, repo, e, why, full)) {
         c->short_image = c->image;
         c->short_err = e;
         c->short_why = why ? *why : (struct why){ "" };

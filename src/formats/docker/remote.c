@@ -284,12 +284,34 @@ static enum err compose_tags(const struct document_request *q, const struct docu
     return document_json(json_pack("{s:s, s:o}", "name", q->package, "tags", out), ret, answer);
 }
 
+/* Some registries answer with an empty list for an image that they do not have. */
+static enum err find_image(const struct document_source *list, const struct file_want *want, struct arena *a,
+                           struct file_facts *ret, struct why *why)
+{
+    size_t at = 0;
+    const json_t *page = json_in(a, page_next(list->data, list->size, &at));
+
+    return json_array_size(json_object_get(page, "tags")) > 0 ? OK : ERR_NOT_FOUND;
+}
+
 static const struct document_kind tags_kind = {
     .name = "oci-tags",
     .limit = TAGS_BYTES,
     .source = tags_source,
     .compose = compose_tags,
+    .find_package = find_image,
 };
+
+const struct document *remote_first_tags(struct arena *a, const char *image)
+{
+    const struct document d = { .kind = &tags_kind,
+                                .package = image,
+                                .path = arena_printf(a, ".docker/%s/_first_tags.json", image),
+                                .url_path = arena_printf(a, "v2/%s/tags/list?n=1", image),
+                                .optional = true };
+
+    return arena_memdup(a, &d, sizeof d);
+}
 
 static void on_tags(struct http_request *req, enum err e, const struct why *why, const char *data,
                     size_t size, void *arg)

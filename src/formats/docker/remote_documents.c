@@ -257,6 +257,7 @@ struct document remote_document(struct oci_call *c, const struct document_kind *
 
     if (!oci_digest_parse(reference, &digest)) {
         d.path = tag_path(a, c->image, reference);
+        d.version_list = remote_first_tags(a, c->image);
         d.digest_folder = arena_printf(a, "%s/_manifests/sha256", c->image);
         return d;
     }

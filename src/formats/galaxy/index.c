@@ -200,12 +200,17 @@ const struct document_kind galaxy_versions = {
 struct document galaxy_document(struct arena *a, const struct document_kind *kind, const char *package,
                                 const char *version)
 {
-    return (struct document){
-        .kind = kind,
+    struct document d = {
+        .kind = &galaxy_listing,
         .path = arena_printf(a, ".index/%s/versions.json", package),
         .package = package,
         .url_path = arena_printf(a, "v3/collections/%s/versions/?limit=100", galaxy_url_name(a, package)),
         .accept = "application/json",
-        .variant = version,
     };
+
+    if (version)
+        d.version_list = arena_memdup(a, &d, sizeof d);
+    d.kind = kind;
+    d.variant = version;
+    return d;
 }

@@ -40,6 +40,7 @@ static const struct document_kind info = {
     .resumed = true,
     .hosted = package_hosted,
     .compose = info_compose,
+    .find_package = package_find_any,
     .instead = gem_info_instead,
     .parse = gem_info_parse,
     .render = gem_info_render,

@@ -163,10 +163,17 @@ static bool list_is_complete(const char *data, size_t size)
     return size == 0 || *data != '?';
 }
 
+static enum err list_find_package(const struct document_source *list, const struct file_want *want,
+                                  struct arena *a, struct file_facts *ret, struct why *why)
+{
+    return list->data[strspn(list->data, " \t\r\n")] ? OK : ERR_NOT_FOUND;
+}
+
 static const struct document_kind list_kind = { .name = "go-list",
                                                 .limit = GO_LIST_LIMIT,
                                                 .source = go_rows,
                                                 .compose = list_compose,
+                                                .find_package = list_find_package,
                                                 .is_for_client = list_is_complete };
 
 /* --- .info and @latest --- */
@@ -309,6 +316,14 @@ static const struct document_kind info_kind = {
 
 /* --- URLs for upstream need no escapes, because go_path_judge has checked the paths --- */
 
+static const struct document *version_list_of(struct arena *a, const char *module)
+{
+    struct document list = { .kind = &list_kind, .package = module };
+
+    list.path = info_listed_in(&list, a);
+    return arena_memdup(a, &list, sizeof list);
+}
+
 struct document go_info_document(struct arena *a, const struct go_path *p, const char *version)
 {
     const char *url = arena_printf(a, "%s/%s.info", p->folder, go_escape(a, version));
@@ -317,6 +332,7 @@ struct document go_info_document(struct arena *a, const struct go_path *p, const
                               .path = arena_printf(a, INFO_PREFIX "%s", url),
                               .package = p->module,
                               .url_path = url,
+                              .version_list = version_list_of(a, p->module),
                               .owns = go_owns };
 }
 
@@ -346,15 +362,12 @@ void go_elsewhere_get(struct http_request *req, const struct repo *repo, const c
                       const struct go_path *p)
 {
     struct document info = go_info_document(&req->arena, p, p->version);
-    struct document list = { .kind = &list_kind,
-                             .path = info_listed_in(&info, &req->arena),
-                             .package = p->module };
     struct file_want want = { .path = path,
                               .url_path = path,
                               .package = p->module,
                               .version = p->version,
                               .index = &info,
-                              .version_list = &list,
+                              .version_list = info.version_list,
                               .index_optional = true,
                               .locate = info_locate,
                               .owns = go_owns };
@@ -430,6 +443,7 @@ void go_document_get(struct http_request *req, const struct repo *repo, const ch
                   .path = path,
                   .url_path = path,
                   .package = p->module,
+                  .version_list = p->kind == GO_LIST ? NULL : version_list_of(&req->arena, p->module),
                   .owns = go_owns },
     };
     if (p->kind == GO_LIST)

@@ -66,6 +66,7 @@ void maven_document_get(struct http_request *req, const struct repo *repo, const
     struct document d = { .kind = &maven_metadata_kind,
                           .path = p->file,
                           .package = maven_coordinates(&req->arena, p),
+                          .version_list = p->version ? maven_version_list(&req->arena, p) : NULL,
                           .owns = maven_owns };
 
     if (p->checksum)

@@ -78,12 +78,26 @@ static enum err metadata_compose(const struct document_request *q, const struct 
     return OK;
 }
 
+/* The metadata of a group ID has only plugins, and is merged from all members. */
+static enum err find_package(const struct document_source *list, const struct file_want *want,
+                             struct arena *a, struct file_facts *ret, struct why *why)
+{
+    struct maven_metadata m;
+
+    maven_metadata_init(&m, a);
+    if (maven_metadata_read(&m, list->data, list->size, NULL) != OK)
+        return fail(why, ERR_UPSTREAM, "'%.60s' returned invalid metadata for '%.100s'", list->repo,
+                    want->package);
+    return m.version_count || m.snapshot_count || m.timestamp ? OK : ERR_NOT_FOUND;
+}
+
 const struct document_kind maven_metadata_kind = {
     .name = "maven-metadata",
     .limit = MAVEN_METADATA_LIMIT,
     .source = maven_rows,
     .generation = maven_rows_generation,
     .compose = metadata_compose,
+    .find_package = find_package,
     .undated = maven_undated,
     .targets = maven_build_target,
 };

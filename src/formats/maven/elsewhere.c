@@ -50,6 +50,16 @@ static bool is_accepted(struct http_request *req, const struct repo *repo, const
     return *proxy != NULL;
 }
 
+const struct document *maven_version_list(struct arena *a, const struct maven_path *p)
+{
+    if (!p->home)
+        return NULL;
+    const struct document list = { .kind = &maven_metadata_kind,
+                                   .path = arena_printf(a, "%s/maven-metadata.xml", p->home),
+                                   .package = maven_coordinates(a, p) };
+    return arena_memdup(a, &list, sizeof list);
+}
+
 /* Everything is in the request's memory. */
 static struct file_want file_want_of(struct http_request *req, const struct maven_path *p)
 {
@@ -71,12 +81,8 @@ static struct file_want file_want_of(struct http_request *req, const struct mave
         want.index_optional = want.index_is_checksum = true;
         want.locate = sha1_locate;
     }
-    if (want.locate && want.version && p->home) {
-        const struct document list = { .kind = &maven_metadata_kind,
-                                       .path = arena_printf(a, "%s/maven-metadata.xml", p->home),
-                                       .package = want.package };
-        want.version_list = arena_memdup(a, &list, sizeof list);
-    }
+    if (want.locate && want.version)
+        want.version_list = maven_version_list(a, p);
     return want;
 }
 
@@ -150,6 +156,7 @@ void maven_elsewhere_checksum(struct http_request *req, const struct repo *repo,
     struct question *q = arena_alloc(&req->arena, sizeof *q);
     struct document d = { .kind = &maven_checksum_kind,
                           .owns = maven_owns,
+                          .version_list = maven_version_list(&req->arena, p),
                           .path = arena_printf(&req->arena, "%s%s", p->file, maven_suffix(p->checksum)),
                           .package = maven_coordinates(&req->arena, p) };
 

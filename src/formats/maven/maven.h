@@ -41,6 +41,8 @@ void maven_build_finish(struct upload *u, struct worker *w, const struct repo *r
                         const char *build);
 
 /* --- elsewhere.c: files of proxies and groups --- */
+/* The metadata that lists all versions of the path's artifact, or NULL. */
+const struct document *maven_version_list(struct arena *a, const struct maven_path *p);
 void maven_elsewhere_get(struct http_request *req, const struct repo *repo, const struct maven_path *p);
 void maven_elsewhere_checksum(struct http_request *req, const struct repo *repo, const struct maven_path *p);
 

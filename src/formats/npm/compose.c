@@ -738,6 +738,20 @@ enum err npm_locate(const struct document_source *index, const struct file_want 
     return text_end(&text, e, why);
 }
 
+enum err npm_find_package(const struct document_source *list, const struct file_want *want, struct arena *a,
+                          struct file_facts *ret, struct why *why)
+{
+    struct text text = { 0 };
+    enum err e = OK;
+
+    if (!text_read(&text, list, false, NULL))
+        e = fail(why, ERR_UPSTREAM, "the upstream returned invalid package metadata for '%.100s'",
+                 want->package);
+    else if (json_object_size(text.places) == 0)
+        e = ERR_NOT_FOUND;
+    return text_end(&text, e, why);
+}
+
 enum err npm_validate(const struct response *r, struct why *why)
 {
     struct text text = { 0 };

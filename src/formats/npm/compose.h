@@ -18,6 +18,8 @@ enum err npm_compose(const struct document_request *q, const struct document_sou
 /* Reads from upstream's document a tarball's URL, digests and release time. */
 enum err npm_locate(const struct document_source *index, const struct file_want *want, struct arena *a,
                     struct file_facts *ret, struct why *why);
+enum err npm_find_package(const struct document_source *list, const struct file_want *want, struct arena *a,
+                          struct file_facts *ret, struct why *why);
 enum err npm_validate(const struct response *r, struct why *why);
 /* document_kind.targets. A target's date is that of the newest release that existed while it had the tag. */
 unsigned npm_targets(const struct document_source *s, struct arena *a, struct target *ret, unsigned room);

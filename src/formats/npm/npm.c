@@ -171,6 +171,7 @@ const struct format npm_format = {
     .rules.validate = npm_validate,
     .rules.labels = labels,
     .rules.tail_merge = npm_tail_merge,
+    .rules.has_scopes = true,
     .rules.notation = &npm_notation,
     .rules.version_valid = semver_valid,
     .rules.version_key = semver_without_v,

@@ -14,6 +14,7 @@ static const struct document_kind packument = {
     .limit = MIB(1024),
     .streamed = true,
     .compose = npm_compose,
+    .find_package = npm_find_package,
     .targets = npm_targets,
 };
 

@@ -54,7 +54,7 @@ static void fields_read(struct unknown_fields *u, const struct document_source *
 #define METADATA                                                                                             \
     .name = "php-metadata", .limit = MIB(64), .hosted = package_hosted, .compose = php_metadata_compose,     \
     .dated = true, .parts = php_parts, .content = &metadata, .parse = php_parse, .render = php_render,       \
-    .read_fields = fields_read
+    .read_fields = fields_read, .find_package = package_find_any
 static const struct document_kind metadata = {
     METADATA,
     PACKAGE_DATES(package_locate),

@@ -164,8 +164,33 @@ static unsigned undated(const struct document_source *s, const struct document *
 static enum err locate(const struct document_source *index, const struct file_want *want, struct arena *a,
                        struct file_facts *ret, struct why *why);
 
+static bool on_any_file(const struct page_file *file, void *found)
+{
+    *(bool *)found = true;
+    return false;
+}
+
+static enum err find_package(const struct document_source *list, const struct file_want *want,
+                             struct arena *a, struct file_facts *ret, struct why *why)
+{
+    struct page_text page;
+    bool has_file = false;
+    enum err e = page_open(&page, list->data, list->size, list->content_type, list->url, why);
+
+    if (e != OK)
+        return e;
+    page_each(&page, on_any_file, &has_file);
+    page_close(&page);
+    return has_file ? OK : ERR_NOT_FOUND;
+}
+
 static const struct document_kind page_kind = {
-    .name = "pypi", .limit = PAGE_BYTES, .compose = compose, .undated = undated, .locate_undated = locate
+    .name = "pypi",
+    .limit = PAGE_BYTES,
+    .compose = compose,
+    .undated = undated,
+    .locate_undated = locate,
+    .find_package = find_package,
 };
 
 enum err pypi_validate(const struct response *r, struct why *why)

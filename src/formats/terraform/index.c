@@ -411,9 +411,14 @@ const struct document_kind terraform_signature = { INDEX("signature"), .parts = 
 struct document terraform_document(struct arena *a, const struct document_kind *kind, const char *package,
                                    const char *variant)
 {
-    return (struct document){ .kind = kind,
-                              .path = arena_printf(a, ".index/%s/versions.json", package),
-                              .package = package,
-                              .variant = variant,
-                              .link = &versions_link };
+    struct document d = { .kind = &terraform_versions,
+                          .path = arena_printf(a, ".index/%s/versions.json", package),
+                          .package = package,
+                          .link = &versions_link };
+
+    if (variant)
+        d.version_list = arena_memdup(a, &d, sizeof d);
+    d.kind = kind;
+    d.variant = variant;
+    return d;
 }

@@ -16,6 +16,7 @@
 #include "pantera/reply/explain.h"
 #include "pantera/sign.h"
 #include "src/registry/index/compose.h"
+#include "src/registry/index/name_owners.h"
 #include "src/registry/index/readers.h"
 
 #define DOCUMENT_MOST MIB(256) /* in memory */
@@ -124,6 +125,8 @@ static enum err compose_readable(struct composing *m)
             good[count++] = m->parts[i];
             continue;
         }
+        if (m->parts[i].is_private_proxy && m->request.name_owners) /* Others would supply its names. */
+            return ERR_UPSTREAM;
         log_warn("registry", "cannot read '%s' from '%s': %s", m->request.path, m->parts[i].repo,
                  m->why.text);
         strbuf_printf(&m->omitted, "%s%s", count < i ? ", " : "", m->parts[i].repo);
@@ -140,7 +143,10 @@ static void compose_run(struct work *work)
         read += source_size(&m->parts[i]);
     if (m->composed->place != PLACE_MEMORY && read >= SPOOL_SOURCES)
         m->fd = spool_file_open(m->worker->config->cache_dir);
-    m->err = owners_load_catalog(m->request.owners, cluster_data_dir(m->worker->cluster), &m->arena, &m->why);
+    const char *data_dir = cluster_data_dir(m->worker->cluster);
+    m->err = owners_load_catalog(m->request.owners, data_dir, &m->arena, &m->why);
+    if (!m->err)
+        m->err = name_owners_load(m->request.name_owners, data_dir, &m->arena, &m->why);
     if (!m->err)
         m->err = compose_these(m, m->parts, m->count);
     if (m->err == ERR_UNAVAILABLE) { /* usually for lack of memory */
@@ -184,6 +190,7 @@ static void take_answer(struct composed *c, struct composing *m)
     signer_free(c->signer);
     c->signer = NULL;
     c->owners = NULL;
+    c->name_owners = NULL;
     composed_set_error(c, m->err, &m->why);
     if (m->omitted.length)
         c->partial = arena_printf(&c->arena, "%s%s%s", c->partial ? c->partial : "", c->partial ? ", " : "",
@@ -194,6 +201,8 @@ static void take_answer(struct composed *c, struct composing *m)
         recall_end(m->worker, m->sources[i]->repo.id, m->request.kind, m->parts[i].recall, &c->arena,
                    &c->deciding);
     owners_end(m->request.owners, &c->arena, &c->deciding);
+    if (m->err == OK)
+        name_owners_record(m->request.name_owners, m->worker);
     c->answer.held = kept(c, m->answer.held);
     c->answer.waiting = waiting_target_copy(&c->arena, m->answer.waiting);
     c->answer.content_type = kept(c, m->answer.content_type);
@@ -259,6 +268,7 @@ void composed_make(struct composed *c, struct worker *w, const unsigned char key
     m->omitted = strbuf_in(&m->arena);
     m->request.signer = c->signer;
     m->request.owners = c->owners;
+    m->request.name_owners = c->name_owners;
     m->count = count;
     m->sources = calloc(count + 1, sizeof *m->sources);
     m->parts = calloc(count + 1, sizeof *m->parts);

@@ -30,12 +30,13 @@ struct composed {
     size_t offset, size;
     uint64_t subject; /* a hash of the request: a newer document with the same one replaces this */
     char etag[67];
-    /* Where its readers can take the bytes from. The maker sets this and the next four. */
+    /* Where its readers can take the bytes from. The maker sets this and the next five. */
     enum { PLACE_ANY, PLACE_MEMORY_OR_OWN_FILE, PLACE_MEMORY } place;
     int64_t repo_id;                  /* of the request's URL */
     const char *partial;              /* names of unreadable members, or NULL */
     struct signer *signer;            /* for the maker; NULL: the document is not signed */
     struct entry_owners *owners;      /* borrowed like the sources; or NULL */
+    struct name_owners *name_owners;  /* likewise */
     const char *digest;               /* Repr-Digest; NULL: the kind is not `resumed` */
     struct document_answer answer;    /* strings are the arena's */
     struct composed_file *files;      /* answer.files */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Answers with an index of one repository, or of all members of a group joined.
  *
+ *   NAME  find out whether a private proxy has the package, if it has rivals (name_search.c)
  *   OPEN  make each member's part current, all in parallel (source.c)
  *   KEY   a digest of the parts: the document is cached → answer; another request makes it → wait
  *   READ  load the bytes of the parts
@@ -31,18 +32,20 @@
 #include "pantera/worker/address.h"
 #include "src/registry/index/compose.h"
 #include "src/registry/index/composed_reply.h"
+#include "src/registry/index/name_owners.h"
+#include "src/registry/policy/name_search.h"
 #include "src/registry/recorded_owner.h"
 
 enum { LEFT_OUT_MOST = 4096 };
 
 struct gather {
     struct http_request *req; /* NULL: it has ended */
-    bool has_proxy;
+    bool has_proxy, has_rival_proxies;
     struct worker *worker;
     struct arena arena;
     struct document document;
-    int64_t repo_id;
-    const char *repo_name, *repo_type, *base;
+    struct repo_ref repo;
+    const char *repo_type, *base;
     registry_fail_cb *failed; /* of registry_document */
     document_cb *done;        /* of registry_document_read */
     void *arg;
@@ -94,11 +97,17 @@ static void gather_fail(struct gather *g, enum err e, const struct why *why)
     struct http_request *req = g->req;
 
     if (req) {
-        rate_limit_pass_on(req, registry_repo(g->worker->registry, g->repo_name), e);
+        const struct repo *repo = registry_repo(g->worker->registry, g->repo.name);
+        struct why told = why ? *why : (struct why){ "" };
+        rate_limit_pass_on(req, repo, e);
+        if (e == ERR_NOT_FOUND && g->members.list && !g->recorded.is_known &&
+            (g->members.withholds || g->count == 0))
+            members_note_absence(g->worker->registry, &g->arena, repo, &g->members, g->document.package,
+                                 &told);
         if (g->done)
-            g->done(req, e, why, NULL, 0, g->arg);
+            g->done(req, e, &told, NULL, 0, g->arg);
         else
-            g->failed(req, e, why);
+            g->failed(req, e, &told);
     }
     gather_free(g);
 }
@@ -107,7 +116,7 @@ static void gather_fail(struct gather *g, enum err e, const struct why *why)
 static void answer_file(struct gather *g, struct composed *c)
 {
     const char *name = g->document.file;
-    struct composed *older = composed_file(c, name) ? NULL : composed_with(c->kind, g->repo_id, name);
+    struct composed *older = composed_file(c, name) ? NULL : composed_with(c->kind, g->repo.id, name);
     struct why why;
 
     if (!older && !composed_file(c, name))
@@ -238,11 +247,27 @@ static void key_add(struct buf *b, const char *text)
     (void)buf_add(b, text ? text : "", text ? strlen(text) + 1 : 1);
 }
 
+/* For name_owners.c. A new record of a name confirms the present answer, but forgetting one changes it. */
+static void claims_key_add(const struct gather *g, struct buf *b)
+{
+    const struct repo *repo = repo_ref_get(g->worker->registry, &g->repo);
+    const struct group *group = repo ? registry_group(repo) : NULL;
+
+    if (!group || repository_kind(repo) != REPO_GROUP || !group_has_claims(group, repo->type))
+        return;
+    buf_u8(b, group->is_adopting);
+    buf_u64(b, gen_get(GEN_PURGE, (uint64_t)g->repo.id));
+    for (unsigned i = 0; i < group->member_count; i++)
+        buf_u8(b, group->members[i].is_private + 2 * group->members[i].is_limited);
+    for (unsigned i = 0; i < group->former_count; i++)
+        buf_u64(b, (uint64_t)group->formers[i].id);
+}
+
 /* A digest of all that the answer depends on. */
 static void gather_key(struct gather *g)
 {
     const struct document *d = &g->document;
-    const char *const names[] = { d->kind->name, g->repo_name, d->path, d->package, d->variant, g->base };
+    const char *const names[] = { d->kind->name, g->repo.name, d->path, d->package, d->variant, g->base };
     struct buf b;
 
     buf_init(&b, MIB(256));
@@ -251,11 +276,13 @@ static void gather_key(struct gather *g)
     buf_u8(&b, g->strict);
     buf_u8(&b, g->done != NULL);
     if (g->records_owners) /* A new record confirms the present answer, but forgetting one changes it. */
-        buf_u64(&b, gen_get(GEN_PURGE, (uint64_t)g->repo_id));
+        buf_u64(&b, gen_get(GEN_PURGE, (uint64_t)g->repo.id));
     if (g->records_owners && !d->kind->catalog) /* So do those from a time with other members. */
         buf_u64(&b, gen_get(GEN_REPO, 0));
     for (unsigned i = 0; i < g->members.count; i++) /* A member without the index can still own a file. */
         buf_u64(&b, (uint64_t)g->members.list[i].id);
+    if (d->kind->catalog)
+        claims_key_add(g, &b);
     for (unsigned i = 0; i < g->count; i++) {
         const struct source *s = g->sources[i];
         key_add(&b, s->pub.repo);
@@ -276,7 +303,7 @@ static void gather_key(struct gather *g)
         (void)buf_add(&b, digest, sizeof digest);
     }
     if (d->kind->is_signed)
-        (void)buf_puts(&b, signer_newest(g->worker, &g->arena, g->repo_id));
+        (void)buf_puts(&b, signer_newest(g->worker, &g->arena, g->repo.id));
     sha256(b.data, b.length, g->key);
     buf_free(&b);
 }
@@ -303,11 +330,15 @@ static struct outcome member_outcome(const struct gather *g, const struct source
     return o;
 }
 
-/* Any member can supply a document whose digest is known. */
-static bool source_is_responsible(struct gather *g, const struct source *s)
+/* True if no other proxy may answer in the place of this source, even with `partial_indexes`. Any member can
+ * supply a document whose digest is known. */
+static bool source_is_irreplaceable(const struct gather *g, const struct source *s)
 {
-    return !g->document.expected && !g->recorded.is_known && !g->document.kind->is_audit &&
-           member_is_responsible(&g->arena, repo_ref_get(g->worker->registry, &s->repo), g->document.package);
+    const struct document *d = &g->document;
+    bool has_packages = d->package || d->kind->catalog;
+
+    return has_packages && !d->expected && !g->recorded.is_known && !d->kind->is_audit &&
+           member_may_have_name(&g->members.list[s->pub.position]) && g->has_rival_proxies;
 }
 
 /* Removes members that failed or do not have the document. An error if none is left, or if one
@@ -316,7 +347,7 @@ static enum err gather_sift(struct gather *g, struct buf *left_out, struct why *
 {
     struct outcome worst = { .err = OK };
     bool is_named_by_digest = g->document.expected != NULL;
-    bool lacks_responsible = false;
+    bool lacks_private = false;
     unsigned n = 0;
 
     for (unsigned i = 0; i < g->count; i++) {
@@ -326,7 +357,7 @@ static enum err gather_sift(struct gather *g, struct buf *left_out, struct why *
             continue;
         }
         struct outcome o = member_outcome(g, s);
-        lacks_responsible |= outcome_kind(&o) > OUTCOME_DENIED && source_is_responsible(g, s);
+        lacks_private |= outcome_kind(&o) > OUTCOME_DENIED && source_is_irreplaceable(g, s);
         if (o.err != ERR_NOT_FOUND && !g->strict)
             log_warn("registry", "'%s' could not provide '%s': %s", s->pub.repo, g->document.path,
                      why_text(&o.why, o.err));
@@ -336,8 +367,7 @@ static enum err gather_sift(struct gather *g, struct buf *left_out, struct why *
         source_free(s);
     }
     g->count = n;
-    if (n && !lacks_responsible &&
-        (!g->strict || is_named_by_digest || outcome_kind(&worst) <= OUTCOME_DENIED))
+    if (n && !lacks_private && (!g->strict || is_named_by_digest || outcome_kind(&worst) <= OUTCOME_DENIED))
         return OK;
     if (outcome_kind(&worst) <= OUTCOME_ABSENT)
         worst = outcome_not_found(requested_name(&g->document));
@@ -362,16 +392,19 @@ static void gather_make(struct gather *g)
     if (e) {
         composed_fail(making, e, g->sign_err ? &g->sign_why : &why);
     } else {
-        making->repo_id = g->repo_id;
+        making->repo_id = g->repo.id;
         making->place = g->done ? PLACE_MEMORY : PLACE_ANY;
         making->signer = g->signer;
         g->signer = NULL;
-        const struct merging_group group = { g->repo_id, g->repo_type, g->members, g->records_owners };
+        const struct merging_group group = { g->repo.id, g->repo_type, g->members, g->records_owners };
         making->owners = owners_new(g->worker->reader, &g->arena, &group, &g->document, g->sources, g->count);
+        if (g->document.kind->catalog)
+            making->name_owners =
+                name_owners_new(&g->arena, repo_ref_get(g->worker->registry, &g->repo), g->sources, g->count);
         making->partial = lost.length ? arena_strdup(&making->arena, lost.data) : NULL;
         record_wait(g->req, WAIT_SANDBOX);
         gather_key(g); /* again: parts may have changed since they were opened */
-        composed_make(making, g->worker, g->key, &g->document, g->repo_name, g->base, g->strict, g->sources,
+        composed_make(making, g->worker, g->key, &g->document, g->repo.name, g->base, g->strict, g->sources,
                       g->count);
     }
     buf_free(&lost);
@@ -412,7 +445,7 @@ static void gather_read(struct gather *g)
     g->pending = count + 1; /* one more, so that on_read does not end it inside the loop */
     if (g->document.kind->is_signed) {
         g->pending++;
-        signer_get(g->worker, g->repo_id, g->repo_name, on_signer, g);
+        signer_get(g->worker, g->repo.id, g->repo.name, on_signer, g);
     }
     for (unsigned i = 0; i < count; i++)
         source_recall_load(g->sources[i], on_recall_loaded, g);
@@ -469,7 +502,7 @@ static void sources_record(const struct gather *g)
 /* A denial lets a build go on without that member. For an audit, it does not mean "no advisories". */
 static enum err audit_report_gap(const struct gather *g, enum err e, struct why *why)
 {
-    const struct repo *repo = registry_repo(g->worker->registry, g->repo_name);
+    const struct repo *repo = registry_repo(g->worker->registry, g->repo.name);
 
     if (repo && registry_fails_incomplete_audits(repo))
         return fail(why, ERR_UPSTREAM, "the audit is incomplete, because '%.150s' did not return advisories",
@@ -523,6 +556,27 @@ static void rivals_drop(struct gather *g)
     g->count = kept;
 }
 
+/* A private proxy could not say whether it has the name, so "not found" would be a guess. */
+static enum err name_failure(const struct gather *g, struct why *why)
+{
+    const struct members *m = &g->members;
+
+    return fail(why, m->failure.err, "the member '%.60s' failed: %s",
+                m->list[members_position(m, m->failed_id)].name, why_text(&m->failure.why, m->failure.err));
+}
+
+/* Some lists exist without their package, so a claimant counts only if the search has found the name there.
+ * A document that has one owner is proof by itself. */
+static void names_record(const struct gather *g)
+{
+    for (unsigned i = 0; g->members.claim.kind != CLAIM_OPEN && i < g->count; i++) {
+        const struct group_member *member = &g->members.list[g->sources[i]->pub.position];
+        bool is_proven = member->standing != STANDING_CLAIMANT || member->id == g->members.claim.holder_id;
+        if (g->document.ret_owner ? i == 0 : is_proven && g->document.kind->find_package)
+            name_record(g->req, &g->repo, &g->members, member, g->document.package);
+    }
+}
+
 static void gather_opened(struct gather *g)
 {
     struct why why = { "" };
@@ -546,11 +600,10 @@ static void gather_opened(struct gather *g)
         struct file_identity named = file_identify(&g->arena, g->repo_type, g->document.path);
         const struct served_file file = { g->document.path, g->document.package,
                                           named.version ? named.version : "*" };
-        e = owner_lacks_file(&g->arena, g->repo_name, g->members.list[g->recorded.position].name, &file,
+        e = owner_lacks_file(&g->arena, g->repo.name, g->members.list[g->recorded.position].name, &file,
                              &why);
-    } else if (e == ERR_NOT_FOUND && !g->members.ours) {
-        struct registry *r = g->worker->registry;
-        members_note_unapproved(r, &g->arena, registry_repo(r, g->repo_name), g->document.package, &why);
+    } else if (e == ERR_NOT_FOUND && g->members.failed_id) {
+        e = name_failure(g, &why);
     }
     if (g->document.kind->is_audit && g->left_out.length && (e == OK || e == ERR_NOT_FOUND))
         e = audit_report_gap(g, e, &why);
@@ -558,6 +611,7 @@ static void gather_opened(struct gather *g)
         gather_fail(g, e, &why);
         return;
     }
+    names_record(g);
     gather_key(g);
     g->wait.done = on_made;
     c = composed_join(g->key, &g->wait, &g->worker->loop, &g->making);
@@ -581,9 +635,9 @@ static void gather_open(struct gather *g, const struct repo *repo);
 static void gather_hand_over(struct gather *g, const struct source *s)
 {
     struct registry *r = g->worker->registry;
-    const struct repo *repo = registry_repo(r, g->repo_name);
+    const struct repo *repo = registry_repo(r, g->repo.name);
 
-    if (!g->req || !repo || repo->id != g->repo_id ||
+    if (!g->req || !repo || repo->id != g->repo.id ||
         !member_has_file(r, &g->members.list[s->pub.position], g->document.path))
         return;
     record_member(g->req, s->repo.name, "miss");
@@ -623,21 +677,15 @@ static unsigned copy_holder(struct gather *g, const struct members *members)
     return members->count;
 }
 
-static void gather_open(struct gather *g, const struct repo *repo)
+static void sources_open(struct gather *g, const struct repo *repo)
 {
     struct registry *r = g->worker->registry;
-    struct members members;
-    struct why why;
-    unsigned n = 0;
+    unsigned n = 0, proxy_count = 0;
 
-    if (g->req->reach && !document_admitted(g->req->reach, &g->document)) {
-        const char *subject = g->document.package ? g->document.package : g->document.path;
-        gather_fail(g, reach_refusal(g->req->reach, g->req, subject, &why), &why);
-        return;
-    }
     registry_read_begin(r);
-    members_of(r, &g->arena, repo, g->document.package, g->document.owns, &members);
-    g->members = members;
+    if (!g->document.expected) /* Then a stand-in has the same bytes. */
+        members_drop_stand_ins(&g->members);
+    struct members members = g->members;
     members_explain(g->req, repo, &members, g->document.package);
     g->records_owners = group_records_owners(repo);
     if (g->records_owners && g->document.ret_owner) {
@@ -657,10 +705,13 @@ static void gather_open(struct gather *g, const struct repo *repo)
             continue;
         g->pending++;
         g->has_proxy |= members.list[i].proxy;
+        proxy_count += members.list[i].proxy;
         g->sources[n] = source_open(g->worker, member, &g->document, auth_caller_id(g->req), on_opened, g);
         g->sources[n]->pub.is_own = !members.list[i].is_third_party;
+        g->sources[n]->pub.is_private_proxy = members.list[i].proxy && members.list[i].is_private;
         g->sources[n++]->pub.position = i;
     }
+    g->has_rival_proxies = proxy_count > 1;
     g->count = n;
     g->awaits_first_copy = g->document.takes_any_copy && holder == members.count;
     registry_read_end(r);
@@ -670,6 +721,57 @@ static void gather_open(struct gather *g, const struct repo *repo)
     if (g->pending > 1)
         on_place(NULL, g);
     on_opened(NULL, g);
+}
+
+/* --- NAME --- */
+
+static bool has_later_proxy(const struct members *m, int64_t id)
+{
+    for (unsigned i = members_position(m, id) + 1; i < m->count; i++)
+        if (m->list[i].proxy && m->list[i].standing != STANDING_STAND_IN)
+            return true;
+    return false;
+}
+
+static void on_name_searched(const struct members *members, void *gather)
+{
+    struct gather *g = gather;
+    const struct repo *repo = repo_ref_get(g->worker->registry, &g->repo);
+    struct why why = { "" };
+
+    g->members = members_copy(&g->arena, members);
+    if (!g->req || !repo) {
+        gather_fail(g, ERR_NOT_FOUND, &why);
+    } else if (members->failed_id && !g->document.version_list &&
+               !has_later_proxy(members, members->failed_id)) {
+        members_explain(g->req, repo, members, g->document.package); /* This very document has just failed. */
+        gather_fail(g, name_failure(g, &why), &why);
+    } else {
+        sources_open(g, repo);
+    }
+}
+
+static void gather_open(struct gather *g, const struct repo *repo)
+{
+    const struct document *d = &g->document;
+    struct registry *r = g->worker->registry;
+    struct why why;
+
+    if (g->req->reach && !document_admitted(g->req->reach, d)) {
+        gather_fail(g, reach_refusal(g->req->reach, g->req, d->package ? d->package : d->path, &why), &why);
+        return;
+    }
+    const struct name_question question = { .group = g->repo,
+                                            .package = d->package,
+                                            .list = d->version_list ? d->version_list : d,
+                                            .caller = auth_caller_id(g->req) };
+    members_with_stand_ins(r, &g->arena, repo, d->package, d->owns, &g->members);
+    if (d->expected || !name_search_is_needed(r, &g->members, &question)) {
+        sources_open(g, repo);
+        return;
+    }
+    record_wait(g->req, WAIT_UPSTREAM);
+    name_search(g->worker, &g->members, &question, on_name_searched, g);
 }
 
 /* --- entrance --- */
@@ -724,8 +826,7 @@ static struct gather *gather_new(struct http_request *req, const struct repo *re
     arena_init_in(a, g->room, sizeof g->room);
     g->worker = worker_of(req);
     tether_tie(g, req, &g->req);
-    g->repo_id = repo->id;
-    g->repo_name = arena_strdup(a, repo->name);
+    g->repo = repo_ref_of(repo);
     g->repo_type = arena_strdup(a, repo->type);
     g->base = arena_strdup(a, registry_base(req, repo));
     buf_init(&g->left_out, LEFT_OUT_MOST);

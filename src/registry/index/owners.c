@@ -272,8 +272,7 @@ static bool has_recorded_file(const struct entry_owners *o, unsigned position)
     return false;
 }
 
-/* Only the format can read an index, so this lets it merge that one source, and rejects every entry. */
-static void source_survey(struct document_request q, struct document_source source)
+void source_compose_alone(struct document_request q, struct document_source source, size_t result_limit)
 {
     struct document_answer answer = { 0 };
     struct buf discarded;
@@ -282,11 +281,16 @@ static void source_survey(struct document_request q, struct document_source sour
     q.spool = NULL;
     source.policy = NULL;
     source.recall = NULL;
-    buf_init(&discarded, SURVEY_BYTES_MAX);
-    q.owners->is_surveying = true;
+    buf_init(&discarded, result_limit);
     (void)q.kind->compose(&q, &source, 1, &discarded, &answer, &why);
-    q.owners->is_surveying = false;
     buf_free(&discarded);
+}
+
+static void source_survey(const struct document_request *q, const struct document_source *source)
+{
+    q->owners->is_surveying = true;
+    source_compose_alone(*q, *source, SURVEY_BYTES_MAX);
+    q->owners->is_surveying = false;
 }
 
 /* Catalogs are too large to read twice, and have digests, which decide instead. */
@@ -296,7 +300,7 @@ void owners_survey(const struct document_request *q, const struct document_sourc
 
     for (unsigned i = 0; q->owners && !q->kind->catalog && i < count; i++) {
         if (has_earlier_proxy && has_recorded_file(q->owners, sources[i].position))
-            source_survey(*q, sources[i]);
+            source_survey(q, &sources[i]);
         has_earlier_proxy |= sources[i].proxied;
     }
 }

@@ -32,6 +32,9 @@ void owners_begin(const struct document_request *q, struct strbuf *held);
 /* After owners_begin: notes which entries their recorded owners still list, because the merge reads earlier
  * members first. */
 void owners_survey(const struct document_request *q, const struct document_source *sources, unsigned count);
+/* Only the format can read an index. So a survey lets it merge one source, rejects every entry that it asks
+ * about, and discards the result. */
+void source_compose_alone(struct document_request q, struct document_source source, size_t result_limit);
 /* False: another member owns the entry, so the result must not list it. `owners` may be NULL. */
 bool owners_claim(struct entry_owners *owners, const struct document_source *source,
                   const struct index_entry *entry);

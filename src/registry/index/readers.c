@@ -24,6 +24,7 @@
 #include "pantera/reply/explain.h"
 #include "pantera/sandbox.h"
 #include "pantera/sign.h"
+#include "src/registry/index/name_owners.h"
 #include "src/registry/index/owners.h"
 
 /* The beginning of each job's call. */
@@ -137,6 +138,7 @@ static void source_parcel(struct parcel *p, struct inputs *in, struct document_s
     parcel_bool(p, &s->is_exposed);
     parcel_bool(p, &s->proxied);
     parcel_bool(p, &s->is_own);
+    parcel_bool(p, &s->is_private_proxy);
     PARCEL_NUMBER(p, s->position);
     PARCEL_NUMBER(p, s->modified_ms);
     view_parcel(p, in, &s->policy);
@@ -267,6 +269,7 @@ static void compose_arguments(struct parcel *p, void *call)
         parcel_text_or_null(p, texts[i]);
     signer_parcel(p, &q->signer);
     owners_parcel(p, &q->owners);
+    name_owners_parcel(p, &q->name_owners);
     PARCEL_NUMBER(p, c->out.limit);
     if (parcel_arrives(p)) {
         buf_init(&c->out, c->out.limit);
@@ -286,6 +289,7 @@ static enum err compose_run(void *call, struct why *why)
     inputs_budget_begin(&c->inputs);
     struct policy_witness witness = { .held = strbuf_in(q->arena) };
     policy_witness_set(&witness);
+    name_owners_begin(q, c->inputs.sources, c->inputs.count, c->out.limit);
     owners_begin(q, &witness.held);
     owners_survey(q, c->inputs.sources, c->inputs.count);
     for (unsigned i = 0; i < c->inputs.count; i++)
@@ -341,6 +345,7 @@ static void compose_results(struct parcel *p, void *call, enum err e)
     for (unsigned i = 0; i < c->inputs.count; i++)
         recall_fates_parcel(p, c->inputs.sources[i].recall);
     owners_results_parcel(p, c->request.owners);
+    name_owners_results_parcel(p, c->request.name_owners);
     PARCEL_NUMBER(p, c->answer.valid_until_ms);
     PARCEL_NUMBER(p, c->answer.batch_ms);
     PARCEL_NUMBER(p, c->answer.refusal_ends_ms);

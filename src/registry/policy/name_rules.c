@@ -14,6 +14,7 @@
 
 #include "pantera/base/limits.h"
 #include "pantera/registry/denied.h"
+#include "src/registry/index/name_owners.h"
 #include "src/registry/members.h"
 
 static void add(struct buf *b, char kind, const char *text)
@@ -113,13 +114,25 @@ static bool proxy_denies(const char *rules, const struct document_source *source
     return is_limited;
 }
 
+/* The name of a private proxy or a former member is protected like a hosted one. */
+static enum name_protection protection_from(const char *rules, const struct document_source *source,
+                                            const char *name, bool hosted)
+{
+    enum name_protection protection = group_protection(rules, name, hosted);
+
+    if (protection != NAME_IS_OPEN || !source->name_owners)
+        return protection;
+    bool is_allowed_upstream = group_protection(rules, name, true) == NAME_IS_OPEN;
+    return is_allowed_upstream || name_owners_allow(source, name) ? NAME_IS_OPEN : NAME_IS_HOSTED;
+}
+
 bool name_rules_allow(const char *rules, const struct document_source *source, const char *package,
                       bool hosted)
 {
     if (source->is_own)
         return true;
     return !proxy_denies(rules, source, package, true) &&
-           group_protection(rules, package, hosted) == NAME_IS_OPEN;
+           protection_from(rules, source, package, hosted) == NAME_IS_OPEN;
 }
 
 enum name_protection name_rules_protection(const char *rules, const struct document_source *source,
@@ -129,5 +142,5 @@ enum name_protection name_rules_protection(const char *rules, const struct docum
         return NAME_IS_OPEN;
     if (proxy_denies(rules, source, name, false))
         return NAME_IS_DENIED;
-    return group_protection(rules, name, hosted);
+    return protection_from(rules, source, name, hosted);
 }

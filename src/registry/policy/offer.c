@@ -17,14 +17,12 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
-#include "pantera/base/query_path.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/image_type.h"
+#include "pantera/meta/repositories/name_source.h"
 #include "pantera/meta/repositories/repository.h"
-#include "pantera/meta/policy/third_party.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/registry/verdict.h"
 #include "src/registry/policy/source.h"
@@ -41,7 +39,7 @@ struct offers {
     struct repo repo;
     struct group group;              /* any other repository is its own only member */
     struct offering_member *members; /* NULL: nothing is read yet. Each is read when it is needed */
-    json_t *ours;                    /* remembers name_is_ours: {package: true or false} */
+    json_t *standings;               /* remembers member_may_supply: {"MEMBER_ID PACKAGE": true or false} */
     struct policy_view *view;        /* of all packages, for offers_image_block */
 };
 
@@ -69,13 +67,13 @@ static void offers_load(struct offers *o, struct meta_reader *r)
 
     if (exists && repo_kind_of(o->repo.type) == REPO_GROUP) {
         o->group = group_resolve(r, a, o->repo.type, o->repo.config);
+        group_recall(r, a, o->repo.id, &o->group);
     } else if (exists) {
-        struct group_member self = { o->repo.id, o->repo.name, type_is_proxy(o->repo.type),
-                                     config_is_third_party(o->repo.type, o->repo.settings) };
+        struct group_member self = group_member_of(o->repo.id, o->repo.name, o->repo.type, o->repo.config);
         o->group = (struct group){ .members = arena_memdup(a, &self, sizeof self), .member_count = 1 };
     }
     o->members = arena_alloc(a, (o->group.member_count + 1) * sizeof *o->members);
-    o->ours = json_in(a, json_object());
+    o->standings = json_in(a, json_object());
     arena_init(&o->scratch);
     arena_on_release(a, offers_release, o);
 }
@@ -97,12 +95,7 @@ const struct group *offers_group(struct offers *o, struct meta_reader *r)
 /* NULL: it has left the group. */
 static const struct group_member *offers_member(struct offers *o, struct meta_reader *r, int64_t id)
 {
-    const struct group *group = offers_group(o, r);
-
-    for (unsigned i = 0; i < group->member_count; i++)
-        if (group->members[i].id == id)
-            return &group->members[i];
-    return NULL;
+    return group_member_find(offers_group(o, r), id);
 }
 
 /* NULL: it was deleted. */
@@ -125,58 +118,24 @@ static bool is_generic(const struct offers *o)
     return !type_rules(o->repo.type) || !type_rules(o->repo.type)->notation;
 }
 
-/* The package and version by which rules name the file. */
-static struct written file_subject(struct offers *o, const struct artifact_label *file)
+/* As ownership.c decides for a request. */
+static bool member_may_supply(struct offers *o, struct meta_reader *r, const struct group_member *member,
+                              const char *package)
 {
-    const char *name = file->name ? file->name : file->path;
-    struct written parent = package_parent(&o->scratch, o->repo.type, name);
+    const struct group *group = &o->group;
+    enum name_rule rule = group_name_rule(group, package_key(&o->scratch, o->repo.type, package));
 
-    if (parent.name)
-        return parent;
-    return (struct written){ package_title(&o->scratch, o->repo.type, name, file->path), file->version };
-}
-
-static bool on_any_file(const struct artifact_label *file, void *found)
-{
-    *(bool *)found = true;
-    return false;
-}
-
-static bool hosted_has(struct offers *o, struct meta_reader *r, int64_t id, const char *package)
-{
-    struct arena *a = &o->scratch;
-    struct package_file_row file;
-    struct artifact_row row;
-    const char *version = NULL;
-    bool has_folder = false;
-
-    if (!is_generic(o))
-        return package_files(r, a, id, o->repo.type, &package, &version, 1, &file) > 0 &&
-               !image_has_only_attachments(r, id, package);
-    artifact_labels(r, id, package, false, on_any_file, &has_folder);
-    return has_folder || artifact_get(r, a, id, package, &row) == OK ||
-           artifact_retired_folder(r, a, id, package);
-}
-
-static bool name_is_ours(struct offers *o, struct meta_reader *r, const char *package)
-{
-    const char *key = package_key(&o->scratch, o->repo.type, package);
-    enum name_rule rule = group_name_rule(&o->group, key);
-
-    for (unsigned i = 0; rule == NAME_OURS_IF_HOSTED && i < o->group.member_count; i++) {
-        const struct group_member *m = &o->group.members[i];
-        if (!m->is_third_party && (artifact_retired(r, m->id, key) || hosted_has(o, r, m->id, package)))
-            return true;
-    }
-    return rule == NAME_OURS;
-}
-
-/* The name of a generic file. A file at the top is its own name. */
-static const char *folder_of(struct arena *a, const char *stored_path)
-{
-    const char *path = file_path_without_query(a, stored_path), *slash = strrchr(path, '/');
-
-    return slash ? arena_strndup(a, path, (size_t)(slash - path)) : path;
+    if (rule != NAME_OURS_IF_HOSTED)
+        return rule == NAME_OPEN;
+    for (unsigned i = 0; i < group->member_count; i++)
+        if (!group->members[i].is_third_party &&
+            repository_holds_name(r, &o->scratch, group->members[i].id, o->repo.type, package))
+            return false;
+    if (!group_has_claims(group, o->repo.type))
+        return true;
+    const struct name_claim claim = name_claim_of(r, &o->scratch, group, o->repo.type, package);
+    return claim_standing(&claim, group, member) < STANDING_STAND_IN ||
+           claim_is_per_suite(&claim, o->repo.type);
 }
 
 bool offers_name(struct offers *o, struct meta_reader *r, int64_t member_id,
@@ -187,7 +146,7 @@ bool offers_name(struct offers *o, struct meta_reader *r, int64_t member_id,
     arena_reset(&o->scratch);
     if (!member || !member->is_third_party)
         return member != NULL;
-    const char *package = is_generic(o) ? folder_of(&o->scratch, file->path) : file_subject(o, file).name;
+    const char *package = stored_file_package(&o->scratch, o->repo.type, file->path, file->name);
     const struct offering_member *proxy = member_load(o, r, member);
     const char *key = package_key(&o->scratch, o->repo.type, package);
     if (!proxy || group_name_rule(&proxy->names, key) == NAME_OURS ||
@@ -195,9 +154,11 @@ bool offers_name(struct offers *o, struct meta_reader *r, int64_t member_id,
         return false;
     if (member_id == o->repo.id) /* It is no group, so only its own rules apply. */
         return true;
-    if (!json_object_get(o->ours, package))
-        json_object_set_new_nocheck(o->ours, package, json_boolean(name_is_ours(o, r, package)));
-    return json_is_false(json_object_get(o->ours, package));
+    const char *question = arena_printf(&o->scratch, "%lld %s", (long long)member_id, package);
+    if (!json_object_get(o->standings, question))
+        json_object_set_new_nocheck(o->standings, question,
+                                    json_boolean(member_may_supply(o, r, member, package)));
+    return json_is_true(json_object_get(o->standings, question));
 }
 
 bool offers_from_proxy(struct offers *o, struct meta_reader *r, int64_t member_id)

@@ -7,6 +7,7 @@
  *   2. allow_upstream of the group has the name: not ours
  *   3. a hosted member has the package, or had it until its last file was deleted: ours. Attachments of
  *      images do not count, and neither do third-party members, which are skipped like proxies.
+ *   4. the group's records say which proxies may supply it (pantera/meta/repositories/name_source.h)
  *
  * A proxy has only the first rule. Its deny_upstream excludes that proxy, and leaves the other members of a
  * group alone (members_of). So does a name that its only_upstream lacks, but that name is no secret. */
@@ -27,7 +28,7 @@ struct ownership_trace { /* also the value in the cache, by group and package */
     package_owns *owns;
     uint64_t group_stamp, sum;
     unsigned count; /* above TRACE_MOST, the decision is not kept */
-    bool is_hosted;
+    struct name_decision decision;
     uint16_t counters[TRACE_MOST];
 };
 
@@ -89,29 +90,59 @@ static bool is_hosted(struct registry *r, struct arena *a, const struct members 
     return false;
 }
 
-static bool group_hosts(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
-                        const char *name, package_owns *owns)
+/* The rows that name_claim_of reads. */
+static void claim_trace(struct ownership_trace *trace, const struct group *group, const char *name,
+                        const char *scope)
+{
+    trace_add(trace, GEN_FOLDER, gen_artifact_hash(group->id, name));
+    if (scope)
+        trace_add(trace, GEN_FOLDER, gen_artifact_hash(group->id, scope));
+    for (unsigned i = 0; i < group->former_count; i++)
+        trace_add(trace, GEN_PACKAGE, gen_package_hash(group->formers[i].id, ""));
+    for (unsigned i = 0; i < group->member_count; i++) {
+        const struct group_member *m = &group->members[i];
+        if (scope && !m->is_third_party)
+            trace_add(trace, GEN_FOLDER, gen_artifact_hash(m->id, scope));
+        if (group->is_adopting && m->proxy)
+            trace_add(trace, GEN_PACKAGE, gen_package_hash(m->id, ""));
+    }
+}
+
+static struct name_decision rows_decide(struct registry *r, struct arena *a, const struct repo *repo,
+                                        const char *package, const char *name, package_owns *owns)
 {
     const struct group *group = registry_group(repo);
     const struct members all = { .list = group->members, .count = group->member_count };
+    struct name_decision decision = { .is_ours = is_hosted(r, a, &all, package, name, owns) };
+
+    if (!decision.is_ours && group_has_claims(group, repo->type)) {
+        claim_trace(r->trace, group, name, package_scope(a, repo->type, package));
+        decision.claim = name_claim_of(r->worker->reader, a, group, repo->type, package);
+    }
+    return decision;
+}
+
+static struct name_decision group_decide(struct registry *r, struct arena *a, const struct repo *repo,
+                                         const char *package, const char *name, package_owns *owns)
+{
     struct cache_key key = cache_key_of_text(repo->id, package);
     uint64_t group_stamp = repo_entry_of(repo)->stamp;
     struct ownership_trace trace;
 
     if (shared_cache_get(CACHE_OWNERS, key, &trace, sizeof trace) && trace.owns == owns &&
         trace.group_stamp == group_stamp && trace.sum == gen_sum(trace.counters, trace.count))
-        return trace.is_hosted;
+        return trace.decision;
     trace.owns = owns;
     trace.group_stamp = group_stamp;
     trace.sum = 0;
     trace.count = 0;
     r->trace = &trace;
-    trace.is_hosted = is_hosted(r, a, &all, package, name, owns);
+    trace.decision = rows_decide(r, a, repo, package, name, owns);
     r->trace = NULL;
     if (trace.count > 0 && trace.count <= TRACE_MOST)
         shared_cache_put(CACHE_OWNERS, key, &trace,
                          offsetof(struct ownership_trace, counters) + trace.count * sizeof *trace.counters);
-    return trace.is_hosted;
+    return trace.decision;
 }
 
 bool registry_denies_names(const struct repo *proxy)
@@ -119,19 +150,53 @@ bool registry_denies_names(const struct repo *proxy)
     return registry_group(proxy)->denied.count > 0 || registry_group(proxy)->only.count > 0;
 }
 
-bool registry_asks_upstream(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
-                            package_owns *owns)
+struct name_decision name_decide(struct registry *r, struct arena *a, const struct repo *repo,
+                                 const char *package, package_owns *owns)
 {
-    bool is_group = repository_kind(repo) == REPO_GROUP;
-
-    if (!package || (!is_group && !registry_denies_names(repo)))
-        return true;
+    if (!package || repository_kind(repo) != REPO_GROUP)
+        return (struct name_decision){ .claim.kind = CLAIM_OPEN };
     const char *name = package_key(a, repo->type, package);
     enum name_rule rule = group_name_rule(registry_group(repo), name);
 
-    if (is_group && rule == NAME_OURS_IF_HOSTED)
-        return !group_hosts(r, a, repo, package, name, owns);
-    return rule != NAME_OURS && proxy_limit_includes(registry_group(repo), name);
+    if (rule == NAME_OURS_IF_HOSTED)
+        return group_decide(r, a, repo, package, name, owns);
+    return (struct name_decision){ .is_ours = rule == NAME_OURS, .claim.kind = CLAIM_OPEN };
+}
+
+enum name_standing decision_standing(const struct name_decision *d, const struct group *group,
+                                     const struct group_member *member)
+{
+    return d->is_ours && member->is_third_party ? STANDING_EXCLUDED
+                                                : claim_standing(&d->claim, group, member);
+}
+
+static bool group_asks_any_proxy(const struct group *group, const struct name_decision *d)
+{
+    for (unsigned i = 0; i < group->member_count; i++)
+        if (group->members[i].proxy && decision_standing(d, group, &group->members[i]) < STANDING_STAND_IN)
+            return true;
+    return !d->is_ours && d->claim.kind != CLAIM_FORMER_HOSTED && group_proxy_count(group) == 0;
+}
+
+bool registry_asks_upstream(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
+                            package_owns *owns)
+{
+    const struct group *rules = registry_group(repo);
+
+    if (package && repository_kind(repo) == REPO_GROUP) {
+        const struct name_decision decision = name_decide(r, a, repo, package, owns);
+        return group_asks_any_proxy(rules, &decision);
+    }
+    if (!package || !registry_denies_names(repo))
+        return true;
+    const char *name = package_key(a, repo->type, package);
+    return group_name_rule(rules, name) != NAME_OURS && proxy_limit_includes(rules, name);
+}
+
+bool registry_name_has_source(struct registry *r, struct arena *a, const struct repo *repo,
+                              const char *package, package_owns *owns)
+{
+    return name_decide(r, a, repo, package, owns).claim.holder_id != 0;
 }
 
 bool registry_may_reveal_name(struct registry *r, struct arena *a, const struct repo *repo,

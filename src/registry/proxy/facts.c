@@ -23,7 +23,7 @@ void facts_forget_member(struct member_facts *member)
 
     *member = (struct member_facts){ .can_fetch = before.can_fetch,
                                      .is_silent = before.is_silent,
-                                     .yields_to_release_owner = before.yields_to_release_owner };
+                                     .is_stand_in = before.is_stand_in };
     if (before.evidence == EVIDENCE_HAS_VERSION) {
         member->evidence = EVIDENCE_HAS_VERSION;
         member->digests = before.digests;

@@ -288,6 +288,8 @@ struct file_facts file_facts_copy(struct arena *a, const struct file_facts *fact
     return copy;
 }
 
+static const struct document *document_copy_or_null(struct arena *a, const struct document *d);
+
 struct document document_copy(struct arena *a, const struct document *d)
 {
     struct document copy = *d;
@@ -301,6 +303,7 @@ struct document document_copy(struct arena *a, const struct document *d)
     copy.signs = arena_strdup_or_null(a, d->signs);
     copy.file = arena_strdup_or_null(a, d->file);
     copy.expected = d->expected ? arena_memdup(a, d->expected, sizeof *d->expected) : NULL;
+    copy.version_list = document_copy_or_null(a, d->version_list);
     return copy;
 }
 

@@ -18,6 +18,8 @@
  * A proxy that supplies no file has the version if there is *evidence*, such as an entry in its stored index
  * or another file of the version. Without evidence, the next member is free to answer.
  *
+ * A *stand-in* has lost the name to a private member. It supplies only that member's bytes, in an outage.
+ *
  * The *recorded owner* is the proxy from which the group has served the file before. The driver has already
  * moved it ahead of the other proxies. A hosted repository or a proxy on its own is a group with one member.
  *
@@ -201,10 +203,19 @@ static struct step plan_fetch(const struct turn *t)
 
 /* --- one member's turn --- */
 
+static bool owner_is_down(const struct turn *t)
+{
+    const struct member_facts *owner = &t->facts->members[t->owner->position];
+
+    return owner->is_silent || owner->obstacle == OBSTACLE_UPSTREAM || owner->obstacle == OBSTACLE_NO_INDEX;
+}
+
 static struct step plan_turn(const struct turn *t)
 {
     const struct member_facts *m = t->member;
 
+    if (m->is_stand_in && !(comes_after_owner(t) && owner_is_down(t)))
+        return rule_out(t, OBSTACLE_NAME);
     if (comes_after_owner(t) && !t->owner->digests.kinds) /* No file could be shown to be the same. */
         return rule_out(t, OBSTACLE_OTHER_OWNER);
     if (m->view.stored == STORED_UNKNOWN)
@@ -252,7 +263,7 @@ static bool is_unlisted(const struct member_facts *m)
 /* These members get a late turn in any case. */
 static bool is_postponed(const struct member_facts *m)
 {
-    return m->is_silent || m->yields_to_release_owner || m->index_is_outdated;
+    return m->is_silent || m->index_is_outdated;
 }
 
 /* The index may be outdated, so an unlisted file gets a late turn too, unless it has another owner. */

@@ -2,7 +2,8 @@
 /* Decides the next step of a download from the facts that are known now. planner.c has the rules.
  * Use:      call download_plan, perform the step, note its result in the facts, and call it again. serve.c
  *           does that for clients, and ../read/stored_path.c for everything that reads by stored path.
- * Not here: which members may be asked for a name, and in which order (members_of, owner_put_first).
+ * Not here: which members may be asked for a name, and in which order (members_of, name_search,
+ *           owner_put_first).
  * Threads:  any. The planner does no I/O, reads no clock and keeps no state. */
 #ifndef REGISTRY_PLANNER_H
 #define REGISTRY_PLANNER_H
@@ -72,7 +73,8 @@ struct member_view {
 };
 
 struct member_facts {
-    bool can_fetch; /* It is a proxy, and this kind of read may ask upstreams. */
+    bool can_fetch;   /* It is a proxy, and this kind of read may ask upstreams. */
+    bool is_stand_in; /* The name belongs to a private member, or may belong to one that fails. */
     enum obstacle obstacle;
     struct member_view view;
     struct digest_values digests; /* of its stored file, or from the evidence; of no kind if unknown */
@@ -86,7 +88,6 @@ struct member_facts {
     bool is_silent;     /* Its upstream has not responded in time. */
     bool store_is_down; /* It has a copy, whose bytes are out of reach. */
     bool lacks_twin;    /* No other version of the package has the same bytes, or that did not help. */
-    bool yields_to_release_owner; /* Another proxy has supplied the other files of this version. */
 };
 
 struct download_facts {

@@ -15,6 +15,7 @@
 #include "pantera/registry/usage.h"
 #include "pantera/reply/explain.h"
 #include "src/registry/index/source.h"
+#include "src/registry/policy/name_search.h"
 #include "src/registry/proxy/flying.h"
 #include "src/registry/proxy/serve.h"
 
@@ -92,8 +93,9 @@ static enum progress serve_fail(struct serve *s)
     }
     if (!o->err)
         *o = outcome_not_found(s->want.path);
-    if (o->err == ERR_NOT_FOUND && !has_record && !s->members.ours)
-        members_note_unapproved(s->worker->registry, &s->req->arena, repo, s->want.package, &o->why);
+    if (o->err == ERR_NOT_FOUND && !has_record)
+        members_note_absence(s->worker->registry, &s->req->arena, repo, &s->members, s->want.package,
+                             &o->why);
     s->failed(s->req, o->err, &o->why);
     return PROGRESS_ANSWERED;
 }
@@ -197,6 +199,28 @@ static void on_request_end(void *serve)
     serve_patience_end(serve);
 }
 
+/* The document that tells whether a proxy has the package, or NULL. */
+static const struct document *package_list_of(const struct file_want *want)
+{
+    if (want->version_list)
+        return want->version_list;
+    return want->index && want->index->version_list ? want->index->version_list : want->index;
+}
+
+/* A private proxy could not say whether it has the name, so "not found" would be a guess. */
+static void name_failure_note(struct serve *s)
+{
+    const struct outcome *failure = &s->members.failure;
+    unsigned position = members_position(&s->members, s->members.failed_id);
+
+    s->facts.worst = *failure;
+    if (package_list_of(&s->want) != s->want.index)
+        return;
+    s->facts.members[position].index = INDEX_FAILED; /* The question was for its index. */
+    s->notes[position].index_err = failure->err;
+    s->notes[position].index_why = why_text(&failure->why, failure->err);
+}
+
 /* What is known before the first step. */
 static void facts_init(struct serve *s, const struct repo *repo)
 {
@@ -216,12 +240,62 @@ static void facts_init(struct serve *s, const struct repo *repo)
     serve_recall_owner(s, repo); /* It can change the order of the members. */
     for (unsigned i = 0; i < s->members.count; i++) {
         facts->members[i].can_fetch = s->members.list[i].proxy;
+        facts->members[i].is_stand_in =
+            s->members.list[i].standing == STANDING_STAND_IN && !facts->path_has_digest;
         if (want->facts) { /* The format has read the index, so no member is asked for it. */
             facts->members[i].index = INDEX_LISTS;
             facts->members[i].listed_digests = want->facts->digests;
             s->notes[i].listed = want->facts;
         }
     }
+    if (s->members.failed_id)
+        name_failure_note(s);
+}
+
+/* The package by which the members are chosen. */
+static const char *known_package(const struct serve *s)
+{
+    return s->want.named_by_index ? NULL : s->want.package;
+}
+
+static void serve_begin(struct serve *s, const struct repo *repo)
+{
+    members_explain(s->req, repo, &s->members, known_package(s));
+    facts_init(s, repo);
+    serve_run(s);
+}
+
+static void on_name_searched(const struct members *members, void *question)
+{
+    struct serve *s = serve_question_end(question);
+
+    if (!s)
+        return;
+    const struct repo *repo = repo_ref_get(s->worker->registry, &s->repo);
+    s->members = members_copy(&s->req->arena, members);
+    if (repo)
+        serve_begin(s, repo);
+    else
+        s->failed(s->req, ERR_NOT_FOUND, &(struct why){ "" });
+}
+
+/* True: on_name_searched goes on. A file that the group has served needs no search, and neither does one that
+ * is named by its digest. */
+static bool name_search_begin(struct serve *s, const struct repo *repo)
+{
+    const struct file_want *want = &s->want;
+    const struct name_question question = { .group = s->repo,
+                                            .package = want->package,
+                                            .list = package_list_of(want),
+                                            .path = want->path,
+                                            .caller = auth_caller_id(s->req) };
+
+    if (s->members.claim.kind == CLAIM_OPEN || want->expected.kinds || serve_has_recorded_owner(s, repo) ||
+        !name_search_is_needed(s->worker->registry, &s->members, &question))
+        return false;
+    record_wait(s->req, WAIT_UPSTREAM);
+    name_search(s->worker, &s->members, &question, on_name_searched, serve_question_new(s));
+    return true;
 }
 
 static struct serve *serve_new(struct http_request *req, const struct repo *repo,
@@ -237,12 +311,9 @@ static struct serve *serve_new(struct http_request *req, const struct repo *repo
     s->begun_ms = clock_wall_ms();
     s->guessed_package = s->want.package;
     s->guessed_version = s->want.version;
-    const char *package = want->named_by_index ? NULL : s->want.package;
-    members_of(s->worker->registry, a, repo, package, want->owns, &s->members);
-    members_explain(req, repo, &s->members, package);
+    members_with_stand_ins(s->worker->registry, a, repo, known_package(s), want->owns, &s->members);
     /* A file that the format reads itself (`here`) decides about the answer, so it must be fetched. */
     s->peeks = req->explanation && !want->here;
-    facts_init(s, repo);
     http_on_end(req, on_request_end, s);
     return s;
 }
@@ -275,6 +346,8 @@ void registry_file(struct http_request *req, const struct repo *repo, const stru
     }
     struct registry *r = worker_of(req)->registry;
     registry_read_begin(r);
-    serve_run(serve_new(req, repo, want, failed));
+    struct serve *s = serve_new(req, repo, want, failed);
+    if (!name_search_begin(s, repo))
+        serve_begin(s, repo);
     registry_read_end(r);
 }

@@ -25,8 +25,7 @@ static bool may_overtake(const struct serve *s, unsigned position)
     struct registry *r = s->worker->registry;
 
     for (const struct group_member *m = s->members.list; m < s->members.list + position; m++)
-        if (member_has_file(r, m, s->want.path) ||
-            member_is_responsible(&s->req->arena, member_repo(r, m), s->want.package))
+        if (member_has_file(r, m, s->want.path) || (m->is_private && m->is_limited))
             return false;
     return true;
 }
@@ -43,19 +42,19 @@ static struct version_owner release_owner(const struct serve *s)
 }
 
 /* A new file of a served version, such as the jar of a POM, is requested from the same proxy first. If that
- * gives no file, the group's order applies. */
+ * lacks the file, the group's order applies. */
 static void release_owner_prefer(struct serve *s)
 {
     struct version_owner owner = release_owner(s);
-    bool overtakes = false;
 
-    if (!owner.is_known || !may_overtake(s, owner.position))
-        return;
-    for (unsigned i = 0; i < s->members.count; i++) {
-        overtakes |= i < owner.position && s->members.list[i].proxy;
-        if (overtakes && i != owner.position)
-            s->facts.members[i].yields_to_release_owner = true;
-    }
+    if (owner.is_known && may_overtake(s, owner.position))
+        owner_move_first(&s->members, &owner);
+}
+
+bool serve_has_recorded_owner(const struct serve *s, const struct repo *repo)
+{
+    return group_records_owners(repo) &&
+           owner_of_path(s->worker->registry, repo, &s->members, s->want.path).is_known;
 }
 
 void serve_recall_owner(struct serve *s, const struct repo *repo)
@@ -89,11 +88,15 @@ void serve_record_owner(struct serve *s)
     const struct served_file file = serve_file(s);
     bool has_succeeded = s->is_answered && req->status >= 200 && req->status < 400;
 
-    if (!s->records_owner || !has_succeeded)
+    if (!has_succeeded || (!s->records_owner && s->members.claim.kind == CLAIM_OPEN))
         return;
     const struct version_owner owner = download_owner(&s->facts);
-    if (!version_is_owned_before(&owner, s->step.member))
+    if (version_is_owned_before(&owner, s->step.member))
+        return;
+    if (s->records_owner)
         owner_record(s->req, &s->repo, serve_member(s), &file);
+    if (!s->want.hidden && !s->want.expected.kinds)
+        name_record(s->req, &s->repo, &s->members, &s->members.list[s->step.member], file.package);
 }
 
 /* --- a proxy that has given no file --- */
@@ -193,7 +196,7 @@ static bool should_have_version(const struct serve *s, const struct repo *proxy)
     bool has_served_version = owner.is_known ? owner.position == s->step.member : has_other_file(s, proxy);
 
     return has_served_version || serve_notes(s)->had_version ||
-           member_is_responsible(&s->req->arena, proxy, s->want.package);
+           member_may_have_name(&s->members.list[s->step.member]);
 }
 
 static enum progress evidence_by_version(struct serve *s, const struct repo *proxy)

@@ -4,7 +4,10 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/query_path.h"
+#include "pantera/base/text.h"
 #include "pantera/http/record.h"
+#include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/repositories/store_usage.h"
 #include "pantera/registry/reach.h"
 #include "pantera/reply/explain.h"
 #include "src/registry/index/source.h"
@@ -171,6 +174,35 @@ int64_t serve_reported_date(const struct serve *s)
 
 /* --- the file's name --- */
 
+/* True if the file is listed in a suite or folder that the name's holder does not have. An empty cache
+ * says nothing about that. */
+static bool is_of_other_suite(const struct serve *s, const struct repo *repo, const struct name_claim *claim)
+{
+    const struct file_facts *listed = serve_notes(s)->listed;
+
+    if (!claim_is_per_suite(claim, repo->type) || !repository_has_files(s->worker->reader, claim->holder_id))
+        return false;
+    const char *folder =
+        listed && listed->scope ? text_without_suffix(&s->req->arena, listed->scope, "/") : NULL;
+    return !folder || !artifact_has_folder(s->worker->reader, claim->holder_id, folder);
+}
+
+/* The members were chosen without the name, so the current one gets its standing only now. */
+static bool group_allows_name(struct serve *s, const struct repo *repo, const char *package)
+{
+    const struct name_decision name =
+        name_decide(s->worker->registry, &s->req->arena, repo, package, s->want.owns);
+    struct group_member *member = &s->members.list[s->step.member];
+    enum name_standing standing = decision_standing(&name, registry_group(repo), member);
+
+    s->members.claim = name.claim;
+    if (standing == STANDING_STAND_IN && is_of_other_suite(s, repo, &name.claim))
+        standing = STANDING_ORDINARY;
+    member->standing = standing;
+    s->members.withholds |= standing >= STANDING_STAND_IN;
+    return standing < STANDING_STAND_IN;
+}
+
 /* Gives the file that identity. False: the name is ours or beyond the caller's reach, so the current member
  * must not answer for it. */
 bool serve_as(struct serve *s, const char *package, const char *version)
@@ -186,13 +218,13 @@ bool serve_as(struct serve *s, const char *package, const char *version)
         s->req->explanation->package = package;
         s->req->explanation->version = version;
     }
-    if (repo && proxy && registry_asks_upstream(r, &s->req->arena, repo, package, s->want.owns) &&
+    if (repo && proxy && group_allows_name(s, repo, package) &&
         registry_asks_upstream(r, &s->req->arena, proxy, package, NULL))
         return true;
     explain(s->req, "ownership", serve_member_name(s), EXPLAIN_SKIPPED,
             "the name '%.100s' belongs to your organization or is excluded from this proxy, so the upstream "
-            "file is not served",
-            package ? package : "");
+            "file is not served%s",
+            package ? package : "", s->members.withholds ? "; see the group's allow_upstream" : "");
     return false;
 }
 

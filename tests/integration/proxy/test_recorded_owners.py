@@ -101,16 +101,15 @@ def served_fixture(make_node, upstreams):
     return group
 
 
-def test_an_earlier_member_supplies_a_further_file_while_the_owner_fails(served, upstreams):
+def test_no_earlier_member_supplies_a_further_file_while_the_owner_fails(served, upstreams):
     served.publish("first", "-extra.xml")
     upstreams["second"].every = upstreams["second"].status(503)
-    assert served.supplier("-extra.xml") == "first"
+    assert served.admin.repo("GET", f"/all/{STEM}-extra.xml").status == 503
 
 
 def test_a_limited_proxy_stays_ahead_of_the_owner_and_serves_its_plugin_list(served, upstreams):
     served.publish("first", ".xml")
-    saved = served.admin.must("PATCH", "/repositories/first", {"repo": {"only_upstream": ["org.demo:*"]}})
-    assert "package free" in saved["warnings"][0]
+    served.admin.must("PATCH", "/repositories/first", {"repo": {"only_upstream": ["org.demo:*"]}})
     assert served.supplier(".xml") == "first"
     plugins = b"<plugins><plugin><prefix>p</prefix><artifactId>p</artifactId></plugin></plugins>"
     upstreams["first"].files["org/demo/maven-metadata.xml"] = b"<metadata>%s</metadata>" % plugins

@@ -400,6 +400,26 @@ static void the_expected_member_answers(void **state)
     }
 }
 
+static void a_stand_in_sends_only_the_bytes_of_an_owner_that_is_down(void **state)
+{
+    static struct member all[COMBINATIONS_MAX];
+    unsigned count = members_list(all), sent = 0;
+
+    for (unsigned pair = 0; pair < count * count; pair++) {
+        const struct member *owner = &all[pair % count], *stand_in = &all[pair / count];
+        struct download d = { .members = { owner, stand_in },
+                              .facts = { .member_count = 2, .has_index = true },
+                              .known[1].is_stand_in = true };
+        download_run(&d);
+        if (d.sent == NO_BUILD || d.sender == 0)
+            continue;
+        sent++;
+        expect(&d, d.sent == owner->build, "the bytes are the owner's");
+        expect(&d, owner->upstream != UPSTREAM_HAS, "the owner is down");
+    }
+    assert_true(sent > 0);
+}
+
 static void a_node_without_a_lease_asks_no_member(void **state)
 {
     struct download d = { .members = { &cached }, .facts = { .member_count = 1, .lease_is_lost = true } };
@@ -417,6 +437,7 @@ int main(void)
         cmocka_unit_test(files_without_an_index),
         cmocka_unit_test(files_whose_path_has_the_digest),
         cmocka_unit_test(the_expected_member_answers),
+        cmocka_unit_test(a_stand_in_sends_only_the_bytes_of_an_owner_that_is_down),
         cmocka_unit_test(a_node_without_a_lease_asks_no_member),
     };
 
