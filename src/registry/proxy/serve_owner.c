@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "pantera/http/record.h"
+#include "pantera/meta/artifacts/file_owner.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/reply/explain.h"
 #include "src/registry/proxy/path_record.h"
@@ -189,14 +190,35 @@ static bool has_other_file(const struct serve *s, const struct repo *proxy)
     return search.is_found;
 }
 
+static bool name_was_served_by_other(const struct serve *s, const struct repo *proxy)
+{
+    const char *name = package_key(&s->req->arena, proxy->type, s->want.package);
+
+    for (unsigned i = 0; i < s->members.count; i++)
+        if (i != s->step.member &&
+            member_owns_package(s->worker->reader, s->repo.id, s->members.list[i].id, name))
+            return true;
+    return false;
+}
+
+/* Where no index lists each file, an upstream can have files without a list of versions. The name is then
+ * known to be public only if the group has served it from another proxy. */
+static bool may_be_private_name(const struct serve *s, const struct repo *proxy)
+{
+    const struct group_member *member = &s->members.list[s->step.member];
+
+    if (member->lacks_name && s->want.index_optional)
+        return !name_was_served_by_other(s, proxy);
+    return member_may_have_name(member);
+}
+
 /* This reads the records again, because another node may just have written one. */
 static bool should_have_version(const struct serve *s, const struct repo *proxy)
 {
     struct version_owner owner = release_owner(s);
     bool has_served_version = owner.is_known ? owner.position == s->step.member : has_other_file(s, proxy);
 
-    return has_served_version || serve_notes(s)->had_version ||
-           member_may_have_name(&s->members.list[s->step.member]);
+    return has_served_version || serve_notes(s)->had_version || may_be_private_name(s, proxy);
 }
 
 static enum progress evidence_by_version(struct serve *s, const struct repo *proxy)

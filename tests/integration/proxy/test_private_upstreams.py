@@ -179,6 +179,19 @@ def test_others_stand_in_only_with_the_same_bytes_or_for_names_that_are_known_to
     assert npm_versions(bench, group, "never-asked") == 502
 
 
+def test_a_missing_list_of_versions_does_not_make_a_name_public(bench, ups):
+    private, public = ups
+    for version in "1.0", "1.1":
+        offer_jar(public, "junit", version, "public")
+    offer_jar(public, "lib", "1.0", "theirs")
+    group = bench.repository("maven-group", members=[proxy(bench, "maven", private, PASSWORD), proxy(bench, "maven", public)])
+    assert get_jar(bench, group, "junit", "1.0").status == 200
+    settle(bench, group)
+    for path in jar_path("lib", "1.0"), jar_path("junit", "1.1"):
+        private.faults[path] = private.faults[path + ".sha1"] = private.status(409)
+    assert [get_jar(bench, group, *release).status for release in (("lib", "1.0"), ("junit", "1.1"))] == [502, 200]
+
+
 def test_public_proxies_cover_for_each_other(bench, ups):
     data = offer_jar(ups[1], "lib", "1.0", "public")
     ups[0].every = ups[0].status(409)
