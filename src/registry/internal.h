@@ -20,6 +20,9 @@
 struct repo_rules {
     enum repo_kind kind;
     bool gates_pulls; /* it has a rule for pulls of images, or a repository below it has one */
+    /* hosted repositories: the groups that have it beside a proxy. policy/hiding.c finds them on demand. */
+    struct group_texts mixing_groups;
+    bool knows_mixing_groups;
     /* proxies */
     struct upstream_remote *remotes; /* in the order of requests */
     unsigned remote_count;

@@ -13,10 +13,10 @@
 #include "pantera/http/record.h"
 #include "pantera/http/restart.h"
 #include "pantera/reply/explain.h"
+#include "pantera/reply/warnings.h"
 #include "pantera/worker.h"
 
-/* Proxies in front of a node allow only 4 KiB of headers by default. */
-enum { WARNINGS_MOST = 50, WARNING_HEADERS_ROOM = 2048 };
+enum { WARNINGS_MOST = 50 };
 
 /* RFC 9112 §4: a reason phrase is one line. All bytes except printable ASCII become '?'. */
 static const char *reason_phrase(struct arena *a, const char *text)
@@ -179,12 +179,7 @@ void reply_warn_each(struct http_request *req, const json_t *texts)
 static json_t *warnings_attach(struct http_request *req, int status, json_t *body)
 {
     if (status == 204 || req->method == HTTP_M_GET || (body && !json_is_object(body))) {
-        for (size_t i = 0, used = 0; i < json_array_size(req->warnings) && used < WARNING_HEADERS_ROOM; i++) {
-            const char *text = json_string_value(json_array_get(req->warnings, i));
-            const char *encoded = percent_encode(&req->arena, text, true);
-            http_set_header(req, "Pantera-Warning", encoded);
-            used += strlen(encoded);
-        }
+        reply_set_warnings(req);
         return body;
     }
     json_t *answer = body ? json_copy(json_in(&req->arena, body)) : json_object();

@@ -116,7 +116,8 @@ static void on_format_answered(struct http_request *req, int status, const void 
     struct deploy *d = arg;
 
     d->status = status;
-    d->body = size ? arena_strndup(&req->arena, body, size) : NULL;
+    /* Warnings go into the description of the file, which clients parse. */
+    d->body = size && !(status < 300 && req->warnings) ? arena_strndup(&req->arena, body, size) : NULL;
     if (status < 300)
         properties_set(d);
     else

@@ -277,7 +277,8 @@ struct publish { /* static const: one for each kind of upload */
     bool moves;
     /* Answers a successful upload, on the loop. NULL: 201 with the address of the release. */
     void (*answer)(struct http_request *req, const struct upload *u);
-    registry_fail_cb *fail; /* answers an error */
+    const char *warning_header; /* in which the client expects warnings, and prints them; or NULL */
+    registry_fail_cb *fail;     /* answers an error */
 };
 /* Receives the request's body and publishes it. The same bytes again succeed and change nothing, because
  * clients repeat requests; other bytes for an existing release are a CONFLICT. If the client goes away

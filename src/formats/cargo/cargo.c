@@ -185,10 +185,13 @@ static void crate_get(struct http_request *req, const struct repo *repo, const c
 
 static void published(struct http_request *req, const struct upload *u)
 {
+    json_t *others = req->warnings ? json_incref(req->warnings) : json_array();
+
     (void)u;
-    reply_done(
-        req, 200,
-        json_pack("{s:{s:[], s:[], s:[]}}", "warnings", "invalid_categories", "invalid_badges", "other"));
+    req->warnings = NULL; /* reply_done would replace cargo's object with a list */
+    reply_done(req, 200,
+               json_pack("{s:{s:[], s:[], s:o}}", "warnings", "invalid_categories", "invalid_badges", "other",
+                         others));
 }
 
 const struct publish crate_publish = {

@@ -12,6 +12,7 @@
 #include "pantera/base/text.h"
 #include "pantera/registry/task.h"
 #include "pantera/reply.h"
+#include "pantera/reply/warnings.h"
 #include "src/formats/deb/deb.h"
 
 enum { FILES_MAX = 2000 };
@@ -25,7 +26,7 @@ struct changes {
 static void accepted(struct http_request *req, const struct upload *u)
 {
     (void)u;
-    http_reply(req, 200, NULL, "", 0);
+    reply_text(req, 200, "");
 }
 
 /* --- .changes --- */

@@ -175,6 +175,7 @@ void oci_manifest(struct oci_call *c, const struct repo *repo);        /* manife
 extern const struct publish oci_manifest_publish;                      /* push.c */
 void oci_manifest_put(struct oci_call *c, const struct repo *repo);    /* push.c */
 void oci_manifest_delete(struct oci_call *c, const struct repo *repo); /* unpush.c */
+void oci_set_warnings(struct http_request *req);   /* unpush.c: those of reply_warn, in the header Warning */
 void oci_answer_deleted(struct http_request *req); /* unpush.c: 202, with the request's warnings */
 /* unpush.c. Replies to the DELETE of `path` with 202 if that file has just been deleted with its image. */
 bool oci_answer_collected(struct oci_call *c, const struct repo *repo, const char *path);

@@ -257,6 +257,7 @@ static void answer(struct http_request *req, const struct upload *u)
         http_set_header(req, "OCI-Subject", oci_digest_text(&req->arena, &p->m.subject));
     for (unsigned i = 0; strchr(p->reference, ':') && i < p->tag_count; i++)
         http_set_header(req, "OCI-Tag", p->tags[i]);
+    oci_set_warnings(req);
     http_reply(req, 201, NULL, NULL, 0);
 }
 

@@ -270,10 +270,15 @@ static void warning_set(struct http_request *req, const char *warning)
     http_set_header(req, "Warning", arena_printf(&req->arena, "299 - \"%s\"", text));
 }
 
-void oci_answer_deleted(struct http_request *req)
+void oci_set_warnings(struct http_request *req)
 {
     for (size_t i = 0; i < json_array_size(req->warnings); i++)
         warning_set(req, json_string_value(json_array_get(req->warnings, i)));
+}
+
+void oci_answer_deleted(struct http_request *req)
+{
+    oci_set_warnings(req);
     http_reply(req, 202, NULL, NULL, 0);
 }
 

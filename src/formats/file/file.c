@@ -13,6 +13,7 @@
 #include "pantera/registry/reach.h"
 #include "pantera/registry/stage.h"
 #include "pantera/reply.h"
+#include "pantera/reply/warnings.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/listing.h"
 #include "src/formats/common/validate.h"
@@ -30,7 +31,7 @@ static void on_put(struct http_request *req, enum err e, const struct why *why,
         return;
     }
     http_set_header(req, "ETag", result->etag);
-    http_reply(req, 201, NULL, NULL, 0);
+    reply_text(req, 201, "");
 }
 
 static void file_put(struct http_request *req, const struct repo *repo, const char *path)

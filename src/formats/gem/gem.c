@@ -16,6 +16,7 @@
 #include "pantera/packages/gzip.h"
 #include "pantera/packages/undated.h"
 #include "pantera/registry/denied.h"
+#include "pantera/reply/warnings.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/labels.h"
@@ -186,7 +187,7 @@ static void spec_get(struct http_request *req, const struct repo *repo, const ch
 
 static void say(struct http_request *req, const char *text)
 {
-    http_reply(req, 200, "text/plain; charset=utf-8", text, strlen(text));
+    reply_text(req, 200, text);
 }
 
 static void published(struct http_request *req, const struct upload *u)

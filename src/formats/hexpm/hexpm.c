@@ -12,6 +12,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/suite.h"
+#include "pantera/reply/warnings.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/labels.h"
@@ -54,6 +55,7 @@ static void answer(struct http_request *req, int status, json_t *body)
         return;
     }
     const char *text = terms_text(req, body, &size);
+    reply_set_warnings(req);
     http_reply(req, status, TERMS_TYPE, text, size);
 }
 

@@ -16,6 +16,7 @@
 #include "pantera/registry/reach.h"
 #include "pantera/registry/write_policy.h"
 #include "pantera/reply.h"
+#include "pantera/reply/warnings.h"
 #include "src/formats/maven/maven.h"
 #include "src/formats/maven/metadata.h"
 #include "src/formats/maven/version.h"
@@ -176,7 +177,7 @@ static void file_answer(struct http_request *req, const struct upload *u)
     const struct contents *c = u->format;
 
     http_set_header(req, "ETag", arena_printf(&req->arena, "\"%s\"", c->hex));
-    http_reply(req, 201, NULL, NULL, 0);
+    reply_text(req, 201, "");
 }
 
 /* --- checksums --- */

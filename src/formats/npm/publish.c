@@ -348,6 +348,7 @@ static const struct publish document = {
     .from_inspect = document_from_inspect,
     .document = &npm_packument,
     .answer = answer,
+    .warning_header = "npm-notice",
     .fail = reply_fail,
 };
 
@@ -361,6 +362,7 @@ const struct publish npm_tarball = {
     .from_inspect = release_from_inspect,
     .document = &npm_packument,
     .answer = answer,
+    .warning_header = "npm-notice",
     .fail = reply_fail,
 };
 

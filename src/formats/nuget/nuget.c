@@ -82,6 +82,7 @@ const struct publish nupkg_publish = {
     .file_limit = MIB(2048),
     .text_limit = KIB(64),
     .inspect = nupkg_inspect,
+    .warning_header = "X-NuGet-Warning",
     .fail = reply_fail,
 };
 

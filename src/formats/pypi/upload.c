@@ -8,6 +8,7 @@
 #include "pantera/archive.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/reply/warnings.h"
 #include "src/formats/pypi/project.h"
 #include "src/formats/pypi/pypi.h"
 
@@ -165,7 +166,7 @@ static void upload_from_inspect(struct parcel *p, struct upload *u)
 static void answer(struct http_request *req, const struct upload *u)
 {
     (void)u;
-    http_reply(req, 200, "text/plain; charset=utf-8", "OK\n", 3);
+    reply_text(req, 200, "OK\n");
 }
 
 const struct publish pypi_upload = {

@@ -23,6 +23,7 @@
 #include "pantera/meta/artifacts/pin_preview.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/packages/suite.h"
+#include "pantera/registry/hiding.h"
 #include "pantera/reply.h"
 #include "src/packages/copy/copying.h"
 
@@ -119,13 +120,19 @@ static void document_commit(struct commit *commit, const char *path, const struc
         commit_delete(commit, path, side->sha256, true);
 }
 
+/* NULL: the file gets another path, and that path tells the name. */
+static const char *target_name(const struct step *s)
+{
+    if (s->item.name)
+        return s->item.name;
+    return strcmp(s->item.path, s->item.to) == 0 ? s->file.name : NULL;
+}
+
 static void file_commit(struct commit *commit, const struct step *s, const struct repo *from)
 {
     const struct copy_item *item = &s->item;
-    /* If the file gets another path, that path tells the name. */
-    const char *kept_name = strcmp(item->path, item->to) == 0 ? s->file.name : NULL;
     struct commit_what what = { .content_type = s->file.content_type,
-                                .name = item->name ? item->name : kept_name,
+                                .name = target_name(s),
                                 .version = item->version ? item->version : s->file.version,
                                 .hidden = s->file.hidden && !from->settings->build_cache,
                                 .if_sha256 = s->target.sha256 };
@@ -170,6 +177,8 @@ static void commit_all(struct copying *c, const struct repo *from, const struct 
             document_commit(commit, s->item.to, s, &s->target);
         else if (s->file.path)
             file_commit(commit, s, from);
+        if (s->file.path && !s->file.hidden)
+            registry_warn_if_hiding(c->task.req, to, s->item.to, target_name(s));
     }
     if (suite_kind_of(to))
         commit_queue(commit, c->plan.order.package);

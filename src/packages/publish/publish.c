@@ -20,6 +20,7 @@
 #include "pantera/registry/background.h"
 #include "pantera/registry/if_match.h"
 #include "pantera/registry/reach.h"
+#include "pantera/reply/warnings.h"
 #include "pantera/worker/address.h"
 #include "src/packages/publish/publication.h"
 
@@ -252,7 +253,7 @@ static void created(struct http_request *req, const struct upload *u)
                         arena_printf(a, "%s%s/%s", public_address(req, PUBLIC_THIS_PORT).path,
                                      req->base ? req->base : "",
                                      percent_encode(a, u->release.files[0].path, true)));
-    http_reply(req, 201, NULL, NULL, 0);
+    reply_text(req, 201, "");
 }
 
 void publication_end(struct publication *p, enum err e, const struct why *why)
@@ -271,6 +272,8 @@ void publication_end(struct publication *p, enum err e, const struct why *why)
     } else if (p->req && e) {
         p->kind->fail(p->req, e, &text);
     } else if (p->req) {
+        if (p->kind->warning_header)
+            reply_set_notices(p->req, p->kind->warning_header);
         (p->kind->answer ? p->kind->answer : created)(p->req, &p->upload);
     }
     publication_free(p);

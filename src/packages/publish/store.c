@@ -18,6 +18,7 @@
 #include "pantera/meta/time.h"
 #include "pantera/packages/suite.h"
 #include "pantera/registry/background.h"
+#include "pantera/registry/hiding.h"
 #include "pantera/registry/if_match.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/restore.h"
@@ -299,6 +300,19 @@ static enum err named_compare(struct publication *p, const struct repo *repo, st
     return OK;
 }
 
+static void hiding_warn(const struct publication *p, const struct repo *repo)
+{
+    struct http_request *req = p->imported ? p->imported->req : p->req;
+
+    for (unsigned i = 0; req && i < p->name_count; i++) {
+        const struct upload_file *file = &p->names[i].file;
+        if (!file->hidden && !file->is_attachment) {
+            registry_warn_if_hiding(req, repo, file->path, p->upload.package);
+            return; /* The other files belong to the same package. */
+        }
+    }
+}
+
 void compare_enter(struct publication *p)
 {
     const struct repo *repo = publication_repo(p);
@@ -331,12 +345,14 @@ void compare_enter(struct publication *p)
         e = ERR_NOT_CURRENT;
     }
     p->err = e;
-    if (e)
+    if (e) {
         refuse(p, repo);
-    else if (u->already)
+    } else if (u->already) {
         publication_end(p, OK, NULL);
-    else
+    } else {
+        hiding_warn(p, repo);
         publication_enter(p, STORE);
+    }
 }
 
 /* --- STORE: the files that the format derived --- */

@@ -15,6 +15,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/http/record.h"
 #include "pantera/meta/repositories/settings.h"
+#include "pantera/registry/hiding.h"
 #include "pantera/registry/if_match.h"
 #include "pantera/registry/put_stage.h"
 #include "pantera/registry/reach.h"
@@ -73,7 +74,10 @@ static void result_of(const struct stage *s, struct registry_put_result *ret)
 static void put_commit(struct http_request *req, const struct receive *r, struct stage *s, json_t *args)
 {
     struct put *p = task_new(sizeof *p, req, NULL);
+    const struct repo *repo = repo_ref_get(p->task.worker->registry, &r->repo);
 
+    if (repo)
+        registry_warn_if_hiding(req, repo, r->path, NULL);
     p->stage = s;
     p->done = r->done;
     result_of(s, &p->result);
