@@ -10,6 +10,8 @@ import threading
 import pytest
 
 from pantera import wait_until
+from strangers import Rivals
+from vendors import apt_suite, stanza
 from upstream import Upstream
 from deb_kit import Apt, control, deb, packages, proxy_of, put_repo, put_suite, small_deb, stanzas
 
@@ -392,3 +394,25 @@ def test_a_proxy_of_a_flat_repository(make_node, tmp_path):
         assert list(apt.download("demo").values()) == [data]
     finally:
         up.close()
+
+
+def test_apt_takes_a_private_name_from_no_stranger(bench, tmp_path):
+    def offer(up, builder, *releases):
+        text = "".join(more + stanza(up, "", name, version, f"pool/{name}_{version}_all.deb", content=builder)
+                       for name, version, more in releases)
+        apt_suite(up, "dists/stable/", {"main/binary-amd64/Packages": text})
+
+    def install(folder):
+        apt = Apt(tmp_path / folder, bench.node, rivals.group, "stable", key=rivals.group)
+        apt.update()
+        assert "corp-lib" not in apt.run("show", "other", program="apt-cache")
+        apt.download("tool")
+        return apt.download("corp-app")
+
+    with Rivals(bench, "deb") as rivals:
+        offer(rivals.private, "ours", ("corp-app", "1.0", "Depends: corp-lib\n"), ("corp-lib", "1.0", ""))
+        offer(rivals.public, "public", ("corp-app", "1.0", ""), ("corp-app", "1.9", ""), ("tool", "1.0", ""),
+              ("other", "1.0", "Provides: corp-lib (= 9)\n"))
+        builders = {"corp-app": "ours", "corp-lib": "ours", "tool": "public"}
+        expected = {f"{name}_1.0_all.deb": small_deb(name, "1.0", by) for name, by in builders.items()}
+        rivals.confirm(install, expected, "50[23] ")

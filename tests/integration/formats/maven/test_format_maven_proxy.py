@@ -14,6 +14,7 @@ import pytest
 from pantera import PASSWORD, Client, figure, scale
 from maven_kit import (ALL, GET, deploy_file, forget, jar, mvn, plugins, put_repo,  # noqa: F401
                                url, versions)
+from strangers import Rivals
 from maven_upstream import asked, upstream  # noqa: F401 (fixtures)
 
 
@@ -269,3 +270,39 @@ def test_tree_through_proxy_and_group(make_cluster, mvn, tmp_path):  # noqa: F81
     figure(f"maven: {len(first)} files, {jars} of them jars, through a proxy, {before} requests upstream; "
            f"again through a group: {again}")
     assert jars > 50 and again == 0
+
+
+def coordinates(artifact, version, group="com.corp"):
+    return f"<groupId>{group}</groupId><artifactId>{artifact}</artifactId><version>{version}</version>"
+
+
+def offer_builds(up, folder, artifact, listed, builder, group="com.corp"):
+    base = f"{group.replace('.', '/')}/{artifact}"
+    jar(folder / "build.jar", builder)
+    for version in listed:
+        stem, names = f"{base}/{version}/{artifact}-{version}", coordinates(artifact, version, group)
+        up.files[f"{stem}.jar"] = (folder / "build.jar").read_bytes()
+        up.files[f"{stem}.pom"] = f"<project><modelVersion>4.0.0</modelVersion>{names}</project>".encode()
+    entries = "".join(f"<version>{version}</version>" for version in listed)
+    up.files[f"{base}/maven-metadata.xml"] = (
+        f"<metadata><versioning><versions>{entries}</versions></versioning></metadata>").encode()
+
+
+def test_maven_takes_a_private_name_from_no_stranger(bench, mvn, tmp_path):  # noqa: F811
+    """mvn resolves extensions without any plugin. Before 3.9, it adds plexus-utils to each."""
+    wanted = coordinates("lib", "[1.0,)"), coordinates("tool", "2.0", "org.public")
+    extensions = "".join(f"<extension>{each}</extension>" for each in wanted)
+    (tmp_path / "pom.xml").write_text(f"<project><modelVersion>4.0.0</modelVersion>{coordinates('app', '1')}"
+                                      f"<build><extensions>{extensions}</extensions></build></project>")
+
+    def install(folder):
+        mvn("validate", f"-Dmaven.repo.local={tmp_path / folder}", mirror=rivals.url)
+        jars = [file for file in (tmp_path / folder).rglob("*.jar") if "plexus" not in file.name]
+        return {file.name: zipfile.Path(file, "hello.txt").read_text() for file in jars}
+
+    with Rivals(bench, "maven") as rivals:
+        offer_builds(rivals.private, tmp_path, "lib", ["1.0"], "ours")
+        offer_builds(rivals.public, tmp_path, "lib", ["1.0", "1.9"], "stranger")
+        offer_builds(rivals.public, tmp_path, "tool", ["2.0"], "public", "org.public")
+        offer_builds(rivals.public, tmp_path, "plexus-utils", ["1.1"], "public", "org.codehaus.plexus")
+        rivals.confirm(install, {"lib-1.0.jar": "ours", "tool-2.0.jar": "public"}, "com.corp:lib")

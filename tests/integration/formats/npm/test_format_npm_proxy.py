@@ -13,6 +13,7 @@ from npm_clients import INSTALL, Home, Verdaccio, machine_registry
 from pantera import Client, wait_until
 from spread import Spread
 from npm_kit import api_token, document, packument, publish, put_npm, tgz
+from strangers import Rivals
 from upstream import Upstream
 from npm_kit import OLD, old_and_new, put_group, put_proxy
 
@@ -295,3 +296,42 @@ def test_the_machines_own_registry(make_node, tmp_path):
     assert home.has(project, "express") == "4.19.2"
     with open(os.path.join(project, "package-lock.json"), encoding="utf-8") as f:
         assert len(json.load(f)["packages"]) > 50
+
+
+def offer_builds(up, name, versions, builder):
+    entries = {}
+    for version in versions:
+        path, data = f"{name}/-/{name}-{version}.tgz", tgz(name, version, description=builder)
+        entries[version] = document(name, version, data)["versions"][version]
+        entries[version]["dist"]["tarball"] = f"{up.url}/{path}"
+        up.files[path] = data
+    listing = {"name": name, "dist-tags": {"latest": versions[-1]}, "versions": entries}
+    up.files[name] = json.dumps(listing).encode()
+
+
+def test_npm_takes_a_private_name_from_no_stranger(bench, tmp_path):
+    def install(folder):
+        home = Home(tmp_path / folder, rivals.url, api_token(bench.admin))
+        project = home.project(dependencies={"corp-ui": "^1.0.0", "left-pad": "*"})
+        home.npm("install", cwd=project)
+        files = tmp_path.glob(f"{folder}/*/node_modules/*/package.json")
+        manifests = [json.loads(file.read_text()) for file in files]
+        return {manifest["name"]: (manifest["version"], manifest["description"]) for manifest in manifests}
+
+    with Rivals(bench, "npm") as rivals:
+        offer_builds(rivals.private, "corp-ui", ["1.0.0"], "ours")
+        offer_builds(rivals.public, "corp-ui", ["1.0.0", "1.9.0"], "stranger")
+        offer_builds(rivals.public, "left-pad", ["2.0.0"], "public")
+        expected = {"corp-ui": ("1.0.0", "ours"), "left-pad": ("2.0.0", "public")}
+        rivals.confirm(install, expected, "50[23].*corp-ui")
+
+
+def test_npm_publish_shows_that_it_hides_a_public_package(bench, tmp_path):
+    group, hosted = bench.group("npm")
+    offer_builds(bench.up, "left-pad", ["2.0.0"], "public")
+    bench.admin.get(f"/{group}/left-pad/-/left-pad-2.0.0.tgz")
+    proxy = bench.admin.must("GET", f"/repositories/{group}")["repo"]["members"][0]
+    wait_until("the proxy's copy", lambda: bench.admin.must("GET", f"/repositories/{proxy}/tree")["items"])
+    home = Home(tmp_path, f"http://{bench.host}/{hosted}", api_token(bench.admin))
+    said = home.npm("publish", cwd=home.package("left-pad", "1.0.0")).said
+    assert f"`pantera repo edit {group} --allow-upstream left-pad`" in said, said

@@ -12,6 +12,7 @@ import pytest
 from pantera import Node, figure
 from pydist import Tools, index, metadata, sdist, sha256, wheel
 from pypi_kit import JSON, page, put_repo, url
+from strangers import Rivals
 from upstream import Upstream
 from pypi_kit import configured_index
 
@@ -215,3 +216,43 @@ def test_three_nodes(make_cluster, tools, up, tmp_path):
     tools.twine(url(admins[0], "own"), wheel(tmp_path, "lib", "0.1"))  # ours from now on
     tools.uv("n5", index(nodes[1], "all"), "app")
     assert tools.installed("n5")["lib"] == "0.1"
+
+
+def offer_builds(up, folder, name, versions, builder):
+    links = ""
+    for version in versions:
+        file = wheel(folder, name, version, body=f"BUILDER = '{builder}'")
+        path = f"files/{os.path.basename(file)}"
+        up.files[path] = (folder / os.path.basename(file)).read_bytes()
+        links += f'<a href="/{path}#sha256={sha256(file)}">{os.path.basename(file)}</a>'
+    up.files[f"{name}/"], up.headers[f"{name}/"] = links.encode(), {"Content-Type": "text/html"}
+
+
+def builds_installed(tools, target, source, *requirements):
+    """The version and the builder of each module that pip installs into the folder."""
+    tools.pip(str(target), source, "--retries", "0", *requirements)
+    modules = target.glob("*/__init__.py")
+    return {file.parent.name: tuple(file.read_text().split("'")[1::2]) for file in modules}
+
+
+def test_pip_takes_a_private_name_from_no_stranger(bench, tools, tmp_path):
+    def install(folder):
+        return builds_installed(tools, tmp_path / folder, index(bench.node, rivals.group), "corplib", "six")
+
+    with Rivals(bench, "pypi") as rivals:
+        offer_builds(rivals.private, tmp_path, "corplib", ["1.0"], "ours")
+        offer_builds(rivals.public, tmp_path, "corplib", ["1.0", "1.9"], "stranger")
+        offer_builds(rivals.public, tmp_path, "six", ["2.0"], "public")
+        expected = {"corplib": ("1.0", "ours"), "six": ("2.0", "public")}
+        rivals.confirm(install, expected, "No matching.*corplib")
+
+
+def test_pip_gets_the_builds_of_both_pytorch_and_pypi(bench, tools, up, tmp_path):
+    offer_builds(up, tmp_path, "torch", ["2.0+cpu"], "pytorch")
+    offer_builds(bench.up, tmp_path, "torch", ["2.0"], "pypi")
+    offer_builds(bench.up, tmp_path, "six", ["1.0"], "pypi")
+    members = [bench.repository("pypi-proxy", remotes=[{"url": each.url}]) for each in (up, bench.up)]
+    source = index(bench.node, bench.repository("pypi-group", members=members))
+    assert builds_installed(tools, tmp_path / "cpu", source, "torch==2.0+cpu", "six") == {
+        "torch": ("2.0+cpu", "pytorch"), "six": ("1.0", "pypi")}
+    assert builds_installed(tools, tmp_path / "plain", source, "torch===2.0") == {"torch": ("2.0", "pypi")}

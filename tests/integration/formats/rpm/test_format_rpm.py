@@ -14,6 +14,7 @@ from command_line import admin_cli
 from deletions import Deletions
 from pantera import PASSWORD, USER, import_file
 from rpms import packages, repodata, small_rpm
+from strangers import Rivals
 from upstream import Upstream
 from rpm_kit import COMPS, Dnf, rpm, run
 
@@ -379,3 +380,27 @@ def test_deletions_in_one_folder_can_be_undone(make_node):
     expect_restored("deletion", "undo", str(deletions.only()))
     cli("file", "delete", "rpms", "el9/comps.xml")
     expect_restored("repo", "restore", "rpms", "el9/comps.xml")
+
+
+def test_dnf_takes_a_private_name_from_no_stranger(bench, tmp_path):
+    """The stranger has builds of one name and provides the other. Both at once look like a rebuilt curl."""
+    def offer(up, builder, *releases):
+        folder = tmp_path / builder
+        folder.mkdir()
+        for name, version, more in releases:
+            rpm(folder, name, version, f"Packager: {builder}\n{more}")
+        built = folder / "build/RPMS"
+        run("createrepo_c", "-q", built)
+        up.files.update({str(file.relative_to(built)): file.read_bytes() for file in built.rglob("*.*")})
+
+    def install(folder):
+        dnf = Dnf(tmp_path / folder, bench.node, rivals.group, f"{rivals.group}/key.asc")
+        dnf.run("install", "corp-app", "tool")
+        return set(run("rpm", "--root", dnf.root, "-qa", "--qf", "%{NAME}:%{VERSION}:%{PACKAGER} ").split())
+
+    with Rivals(bench, "rpm") as rivals:
+        offer(rivals.private, "ours", ("corp-app", "1.0", "Requires: corp-lib"), ("corp-lib", "1.0", ""))
+        offer(rivals.public, "public", ("corp-app", "1.0", ""), ("corp-app", "1.9", ""), ("tool", "1.0", ""),
+              ("other", "1.0", "Provides: corp-lib = 9"))
+        expected = {"corp-app:1.0:ours", "corp-lib:1.0:ours", "tool:1.0:public"}
+        rivals.confirm(install, expected, "Status code: 50[23]")
