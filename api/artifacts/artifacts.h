@@ -42,8 +42,9 @@ json_t *artifacts_checksums(const struct digest_values *d);
  * that serves the same package, or else `repo`. `path` or `package` may be NULL. */
 const struct repo *install_source(struct http_request *req, const struct repo *repo, const char *path,
                                   const char *package);
-/* The best group that the caller can read, and that has both `hosted` and a proxy; or NULL. */
-const struct repo *install_group(struct http_request *req, const struct repo *hosted);
+/* The best group that the caller can read, and that has both `hosted` and a proxy; or NULL.
+ * `preferred` names the group that wins if it qualifies, or is NULL. */
+const struct repo *install_group(struct http_request *req, const struct repo *hosted, const char *preferred);
 /* setup_sources.c: makes those of a hosted repository's `clients` that search all their sources install from
  * `group`, whose clients are `of_group`. Both can be NULL. Returns true if a client now uses the group. */
 bool setup_clients_confine(struct arena *a, json_t *clients, const struct repo *hosted,

@@ -108,10 +108,14 @@ const struct repo *install_source(struct http_request *req, const struct repo *r
     return search.best;
 }
 
-const struct repo *install_group(struct http_request *req, const struct repo *hosted)
+const struct repo *install_group(struct http_request *req, const struct repo *hosted, const char *preferred)
 {
     struct source_search search = { .req = req, .member = hosted, .accepts = group_adds_proxy };
+    const struct repo *group = preferred ? registry_repo(worker_of(req)->registry, preferred) : NULL;
 
-    registry_each(worker_of(req)->registry, group_consider, &search);
+    if (group)
+        group_consider(group->name, group->type, &search);
+    if (!search.best)
+        registry_each(worker_of(req)->registry, group_consider, &search);
     return search.best;
 }

@@ -236,7 +236,7 @@ void artifacts_setup(struct http_request *req)
         return;
     }
     if (!place.upstream && !repo->settings->build_cache) { /* A cache's tools share names with clients. */
-        const struct repo *best = install_group(req, repo);
+        const struct repo *best = install_group(req, repo, query_get(&req->arena, req->query, "group"));
         const json_t *of_group = best ? json_in(&req->arena, clients_of(req, best, place)) : NULL;
         group = setup_clients_confine(&req->arena, clients, repo, best, of_group) ? best : NULL;
     }

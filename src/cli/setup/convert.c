@@ -31,13 +31,15 @@ struct conversion {
     json_t *converted; /* paths */
     json_t *relocks;   /* the commands that the user runs next, as keys */
     json_t *unserved;  /* as in struct rewriting, of all files */
+    bool lacks_proxy;  /* of one of them */
+    bool has_doubts;   /* A file may need changes that this command cannot make. */
 };
 
 struct project_file {
     struct arena *arena;
     const char *path;
     const json_t *notes; /* those whose patterns match the path */
-    json_t *unserved;
+    json_t *unserved, *contested;
     json_t *relocks;
 };
 
@@ -56,7 +58,7 @@ static const char *keys_join(struct arena *a, json_t *object)
 
 static const char *text_rewrite(const struct conversion *c, const struct project_file *f, const char *old)
 {
-    const struct rewriting rewriting = { f->arena, c->sources, f->unserved };
+    const struct rewriting rewriting = { f->arena, c->sources, f->unserved, f->contested };
     int mark_length = (int)typed_mark(old, strlen(old)); /* patterns with ^ must match after it */
     const char *text = old + mark_length;
     const json_t *note, *rule;
@@ -101,23 +103,56 @@ static const char *notes_check(const struct conversion *c, const struct project_
     return advice;
 }
 
+static void leftovers_warn(struct conversion *c, const struct project_file *f, const struct leftovers *left)
+{
+    if (json_object_size(left->direct))
+        cli_say_tamed("warning: %s has Git or URL dependencies on %s, which bypass Pantera.", f->path,
+                      keys_join(f->arena, left->direct));
+    if (json_object_size(left->mirrored))
+        cli_say_tamed(
+            "warning: %s points to %s. After `pantera setup`, the client asks '%s' instead, so make "
+            "sure that it has the packages from there. Without that setup, they bypass Pantera.",
+            f->path, keys_join(f->arena, left->mirrored), c->repository);
+    if (json_object_size(left->variables))
+        cli_say_tamed(
+            "warning: %s takes a registry from the variable %s, which cannot be checked. It bypasses "
+            "Pantera unless it points to %s.",
+            f->path, keys_join(f->arena, left->variables), c->url);
+    c->has_doubts |= json_object_size(left->mirrored) || json_object_size(left->variables);
+}
+
+static void unserved_report(struct conversion *c, const struct project_file *f)
+{
+    json_t *unproxied = json_in(f->arena, json_copy(f->unserved)), *advice;
+    const char *source;
+
+    json_object_foreach (f->contested, source, advice) {
+        cli_say_tamed("%s was not changed, because another proxy of '%s' could supply the packages that it "
+                      "takes from %.200s. %s",
+                      f->path, c->repository, source, json_string_value(advice));
+        json_object_del(unproxied, source);
+    }
+    if (json_object_size(unproxied))
+        cli_say_tamed("%s was not changed, because it points to %s, which '%s' does not proxy.", f->path,
+                      keys_join(f->arena, unproxied), c->repository);
+    c->lacks_proxy |= json_object_size(unproxied) > 0;
+}
+
 /* Reports where the rewritten text still leads. Returns false if that includes another registry. */
-static bool text_check(const struct conversion *c, const struct project_file *f, const char *text)
+static bool text_check(struct conversion *c, const struct project_file *f, const char *text)
 {
     struct arena *a = f->arena;
-    struct leftovers left = { json_in(a, json_object()), json_in(a, json_object()) };
+    struct leftovers left = { json_in(a, json_object()), json_in(a, json_object()), json_in(a, json_object()),
+                              json_in(a, json_object()) };
     bool is_checked = leftovers_find(a, c->sources, c->checks, f->path, text, &left);
     const char *advice = notes_check(c, f, text, is_checked, left.registries);
 
-    if (json_object_size(left.direct))
-        cli_say_tamed("warning: %s has Git or URL dependencies on %s, which bypass Pantera.", f->path,
-                      keys_join(a, left.direct));
+    leftovers_warn(c, f, &left);
     if (json_object_size(left.registries) == 0)
         return true;
     json_object_update(c->unserved, f->unserved);
     if (json_object_size(f->unserved))
-        cli_say_tamed("%s was not changed, because it points to %s, which '%s' does not proxy.", f->path,
-                      keys_join(a, f->unserved), c->repository);
+        unserved_report(c, f);
     else if (advice)
         cli_say_tamed("%s points to %s. Make sure that '%s' has the packages from there. %s", f->path,
                       keys_join(a, left.registries), c->repository, advice);
@@ -171,7 +206,9 @@ static bool is_guessed(const json_t *notes)
 /* Returns false if the file is unreadable, or if it points to another registry. */
 static bool file_convert(struct conversion *c, struct arena *a, const char *path, const json_t *notes)
 {
-    const struct project_file f = { a, path, notes, json_in(a, json_object()), json_in(a, json_object()) };
+    const struct project_file f = {
+        a, path, notes, json_in(a, json_object()), json_in(a, json_object()), json_in(a, json_object())
+    };
     const char *old = setup_lock_read(a, path);
 
     if (!old)
@@ -240,6 +277,11 @@ static void unserved_explain(const struct conversion *c)
     strbuf_printf(&command, "pantera convert %s", shell_quote(a, c->repository));
     json_array_foreach (urls, i, url)
         strbuf_printf(&command, " --from %s", shell_quote(a, json_string_value(url)));
+    if (!c->lacks_proxy) {
+        cli_say_tamed("If you have checked that the group gets them from the right proxy, run `%s`",
+                      command.text);
+        return;
+    }
     cli_say_tamed(
         "If '%s' lacks a private package, a public one with the same name could take its place. Add a "
         "proxy of each registry to the group, or import its packages.",
@@ -265,7 +307,7 @@ int cli_convert(struct cli *cli, int argc, char **argv)
                             .checks = leftovers_checks(a, answer),
                             .site = setup_site_of(a, answer),
                             .url = json_get_text(answer, "url"),
-                            .sources = sources_of(cli, answer),
+                            .sources = sources_of(cli, argv[0], answer),
                             .converted = json_in(a, json_array()),
                             .relocks = json_in(a, json_object()),
                             .unserved = json_in(a, json_object()) };
@@ -285,7 +327,9 @@ int cli_convert(struct cli *cli, int argc, char **argv)
         arena_release(&file_arena);
     }
     if (code == CLI_OK && json_array_size(c.converted) == 0)
-        cli_tell(cli, "No files in this folder or its subfolders need to be converted.");
+        cli_tell(cli, "%s",
+                 c.has_doubts ? "No files were converted."
+                              : "No files in this folder or its subfolders need to be converted.");
     if (json_object_size(c.unserved))
         unserved_explain(&c);
     json_object_foreach (c.relocks, key, value)

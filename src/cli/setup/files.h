@@ -55,9 +55,11 @@ struct setup_change {
     unsigned mode; /* before the change */
 };
 
-/* `run` has what all changes of one set-up share: names, repository, host and tokens. */
+/* `run` has what all changes of one set-up share: names, repository, source, host and tokens. */
 bool setup_journal_add(struct arena *a, const json_t *run, const struct setup_change *change);
 bool setup_journal_has_host(struct arena *a, const char *host);
+/* The repository that the last set-up of this client and host made the default source, or NULL. */
+const char *setup_journal_source(struct arena *a, const json_t *run);
 int setup_undo(struct cli *cli, int argc, char **argv); /* [CLIENT [REPOSITORY]]; the exit code */
 
 /* --- scope.c --- */

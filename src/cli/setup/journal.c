@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The journal of `pantera setup`, and `pantera setup --undo`, which reverts its changes, newest first.
  *
- *     {"changes": [{path, syntax, before, after, mode, names, repository, host, tokens}]}
+ *     {"changes": [{path, syntax, before, after, mode, names, repository, source, host, tokens}]}
  *
  * `before` and `after` are the file's whole text in base64, so the journal has secrets. `mode` is null for a
  * file that did not exist. A command without a known file has `command` instead of a path. */
@@ -77,6 +77,7 @@ bool setup_journal_add(struct arena *a, const json_t *run, const struct setup_ch
     json_t *last = change_to_continue(changes_in(journal), change);
     if (last) {
         json_object_set(last, "after", json_object_get(change, "after"));
+        json_object_set(last, "source", json_object_get(change, "source"));
         json_array_extend(json_object_get(last, "tokens"), json_object_get(change, "tokens"));
     } else {
         json_array_append(changes_in(journal), change);
@@ -93,6 +94,21 @@ bool setup_journal_has_host(struct arena *a, const char *host)
         if (strcmp(json_get_text(change, "host"), host) == 0)
             return true;
     return false;
+}
+
+const char *setup_journal_source(struct arena *a, const json_t *run)
+{
+    const json_t *changes = changes_in(setup_notes_read(a, JOURNAL));
+
+    for (size_t i = json_array_size(changes); i-- > 0;) {
+        const json_t *change = json_array_get(changes, i);
+        /* Entries of 0.8.0 have no source. */
+        const char *source =
+            json_string_at(change, json_object_get(change, "source") ? "source" : "repository");
+        if (source && have_same(change, run, "names") && have_same(change, run, "host"))
+            return source;
+    }
+    return NULL;
 }
 
 /* --- a file that was edited after the set-up --- */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds the URLs in a project's file that lead around this server, with the `checks` that
  * src/formats/common/setup.toml describes. */
+#include <ctype.h>
 #include <fnmatch.h>
 #include <regex.h>
 #include <string.h>
@@ -12,15 +13,16 @@
 #include "src/cli/setup/files.h"
 #include "src/cli/setup/sources.h"
 
-enum verdict { HARMLESS, REGISTRY, DIRECT, DIRECT_HOST, VERDICTS };
+enum verdict { HARMLESS, REGISTRY, MIRRORED, DIRECT, DIRECT_HOST, VERDICTS };
 
-static const char *const verdict_keys[VERDICTS] = { "harmless", "registry", "direct", "direct_host" };
+static const char *const verdict_keys[VERDICTS] = { "harmless", "registry", "mirrored", "direct",
+                                                    "direct_host" };
 
 struct scan {
     struct arena *arena;
     const struct sources *sources;
     const char *text;
-    bool *is_decided;    /* for each offset at which a URL ends */
+    bool *is_decided;    /* for each offset at which a URL or a variable ends */
     json_t *direct_urls; /* as keys; a lock file repeats them where it lists a registry's files */
     const struct leftovers *found;
 };
@@ -101,9 +103,34 @@ static void url_add(const struct scan *s, enum verdict verdict, const char *url)
 
     if (verdict == HARMLESS || strstr(url, "file://") || source_is_here(s->sources, url))
         return;
+    if (verdict == MIRRORED) {
+        host_add(s->arena, s->found->mirrored, url);
+        return;
+    }
     if (verdict == DIRECT || is_git)
         json_object_set_new_nocheck(s->direct_urls, url, json_true());
     host_add(s->arena, json_object_get(s->direct_urls, url) ? s->found->direct : s->found->registries, url);
+}
+
+/* Beside a URL, a variable is probably a password. */
+static void variables_scan(const struct scan *s, enum verdict verdict, const char *begin, const char *end)
+{
+    bool is_registry = (verdict == REGISTRY || verdict == MIRRORED) &&
+                       !memmem(begin, (size_t)(end - begin), "://", strlen("://"));
+
+    if (verdict != HARMLESS && !is_registry)
+        return;
+    for (const char *at = begin; (at = memchr(at, '$', (size_t)(end - at)));) {
+        const char *name = at + 1 + (at[1] == '{');
+        for (at = name; at < end && (isalnum((unsigned char)*at) || strchr("_.", *at));)
+            at++;
+        if (at >= end && at == name)
+            return;
+        if (is_registry && at > name && !s->is_decided[at - s->text])
+            json_object_set_new_nocheck(s->found->variables,
+                                        arena_strndup(s->arena, name, (size_t)(at - name)), json_true());
+        s->is_decided[at - s->text] = true;
+    }
 }
 
 static void region_scan(const struct scan *s, enum verdict verdict, const char *begin, const char *end)
@@ -121,6 +148,7 @@ static void region_scan(const struct scan *s, enum verdict verdict, const char *
             url_add(s, verdict, url);
         s->is_decided[at - s->text] = true;
     }
+    variables_scan(s, verdict, begin, end);
 }
 
 static void place_scan(const struct scan *s, enum verdict verdict, const char *expression)

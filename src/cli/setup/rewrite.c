@@ -49,6 +49,22 @@ static const char *without_tail(struct arena *a, const json_t *rule, const char 
     return url;
 }
 
+/* The package that a match is for, a pattern for an npm scope, or NULL if the rule cannot tell. */
+static const char *package_of(struct arena *a, const json_t *rule, const char *matched)
+{
+    const char *expression = json_string_at(rule, "package"), *name = NULL;
+    regmatch_t match[GROUPS];
+    regex_t pattern;
+
+    if (!expression || regcomp(&pattern, expression, REG_EXTENDED) != 0)
+        return NULL;
+    matched = text_replace(a, text_replace(a, setup_lock_simplify(a, matched), "%2F", "/"), "%40", "@");
+    if (regexec(&pattern, matched, GROUPS, match, 0) == 0 && match[1].rm_so >= 0)
+        name = arena_strndup(a, matched + match[1].rm_so, (size_t)(match[1].rm_eo - match[1].rm_so));
+    regfree(&pattern);
+    return name && *name == '@' && !strchr(name, '/') ? arena_printf(a, "%s/*", name) : name;
+}
+
 /* True if the repository serves each registry that the replacement would remove. */
 static bool match_is_served(const struct rewriting *r, const json_t *rule, const char *text,
                             const regmatch_t *match)
@@ -57,16 +73,23 @@ static bool match_is_served(const struct rewriting *r, const json_t *rule, const
     regmatch_t kept = match[1].rm_so >= 0 ? match[1] : (regmatch_t){ match->rm_eo, match->rm_eo };
     const char *removed = arena_printf(a, "%.*s %.*s", (int)(kept.rm_so - match->rm_so), text + match->rm_so,
                                        (int)(match->rm_eo - kept.rm_eo), text + kept.rm_eo);
+    const char *matched = arena_strndup(a, text + match->rm_so, (size_t)(match->rm_eo - match->rm_so));
+    const char *package = package_of(a, rule, matched), *advice = NULL;
     bool is_served = true;
 
     removed = setup_lock_simplify(a, removed);
     for (const char *at = removed, *url; (url = source_url_next(a, removed, &at));) {
         url = without_tail(a, rule, url);
-        if (source_is_served(r->sources, url))
+        if (json_object_get(r->contested, url_source(a, url)))
+            return false; /* The file stays as it is, so its other packages need no requests. */
+        if (source_is_served(r->sources, url, package, &advice))
             continue;
         is_served = false;
-        if (!source_is_here(r->sources, url))
-            json_object_set_new_nocheck(r->unserved, url_source(a, url), json_string_nocheck(url));
+        if (source_is_here(r->sources, url))
+            continue;
+        if (advice)
+            json_object_set_new_nocheck(r->contested, url_source(a, url), json_string(advice));
+        json_object_set_new_nocheck(r->unserved, url_source(a, url), json_string_nocheck(url));
     }
     return is_served;
 }

@@ -27,9 +27,10 @@ enum { WORDS_MAX = 32 };
 struct setup {
     struct cli *cli;
     const char *repository;
-    const char *host;   /* of the repository's URL, with the port */
-    const char *site;   /* the same with the server's sub-path */
-    const char *source; /* the repository that becomes the client's default source, or NULL */
+    const char *host;           /* of the repository's URL, with the port */
+    const char *site;           /* the same with the server's sub-path */
+    const char *source;         /* the repository that becomes the client's default source, or NULL */
+    const char *earlier_source; /* the same for the last set-up; only for a hosted repository */
     struct sources *sources;
     const json_t *client;
     json_t *steps;      /* those that this command applies */
@@ -330,6 +331,9 @@ static void rest_print(const struct setup *s, bool publish)
     if (publish)
         stage_print(s, stdout, "publish", s->steps);
     (void)fflush(stdout);
+    if (s->source && s->earlier_source && strcmp(s->source, s->earlier_source) != 0)
+        cli_say_tamed("%s was set up to install from '%s', and now installs from '%s'.",
+                      json_get_text(s->client, "name"), s->earlier_source, s->source);
     if (s->source)
         (void)steps_do(s, other_sources_warn);
     setup_locks_warn(&s->cli->arena, json_object_get(s->client, "configure"), s->site);
@@ -446,14 +450,22 @@ static json_t *run_describe(const struct setup *s, const json_t *answer)
                                              "host", s->host));
 }
 
+/* `group`: the one that the clients of a hosted repository should install from if they can, or NULL. */
+static const json_t *answer_get(struct cli *cli, const char *repository, const char *group, int *ret_code)
+{
+    const char *rest =
+        group ? arena_printf(&cli->arena, "/setup?group=%s", cli_escape(cli, group)) : "/setup";
+
+    return json_in(&cli->arena,
+                   cli_must(cli, "GET", cli_path(cli, "repositories", repository, rest), NULL, ret_code));
+}
+
 static int client_set_up(struct cli *cli, char **argv)
 {
     struct arena *a = &cli->arena;
     bool publish = cli_option(cli, "publish") != NULL;
     int code = CLI_OK;
-    const json_t *answer =
-        json_in(a, cli_must(cli, "GET", cli_path(cli, "repositories", argv[1], "/setup"), NULL, &code));
-    const json_t *scope = json_object_get(json_object_get(answer, "scopes"), publish ? "publish" : "install");
+    const json_t *answer = answer_get(cli, argv[1], NULL, &code);
 
     if (!answer)
         return code;
@@ -461,7 +473,7 @@ static int client_set_up(struct cli *cli, char **argv)
                        .repository = argv[1],
                        .host = host_of(a, answer),
                        .site = setup_site_of(a, answer),
-                       .sources = sources_of(cli, answer),
+                       .sources = sources_of(cli, argv[1], answer),
                        .client = client_find(cli, answer, argv[0], argv[1]),
                        .steps = json_in(a, json_array()),
                        .host_files = json_in(a, json_object()),
@@ -469,6 +481,14 @@ static int client_set_up(struct cli *cli, char **argv)
                        .token = "TOKEN" };
     if (!s.client)
         return CLI_USAGE;
+    s.run = run_describe(&s, answer);
+    s.earlier_source = json_object_get(s.client, "default_source") ? setup_journal_source(a, s.run) : NULL;
+    if (s.earlier_source) {
+        answer = answer_get(cli, argv[1], s.earlier_source, &code);
+        s.client = answer ? client_find(cli, answer, argv[0], argv[1]) : NULL;
+        if (!s.client)
+            return answer ? CLI_USAGE : code;
+    }
     if (cli_option(cli, "print")) {
         if (cli->json)
             cli_print_json(s.client);
@@ -478,7 +498,9 @@ static int client_set_up(struct cli *cli, char **argv)
     }
     bool is_hosted = strcmp(json_get_text(answer, "kind"), "hosted") == 0;
     s.source = is_hosted ? json_string_at(s.client, "default_source") : s.repository;
-    s.run = run_describe(&s, answer);
+    json_object_set_new(s.run, "source",
+                        s.source && !only_publishes(&s, publish) ? json_string(s.source) : json_null());
+    const json_t *scope = json_object_get(json_object_get(answer, "scopes"), publish ? "publish" : "install");
     if (scope)
         return cli->json ? setup_apply_on_stderr(&s, scope, publish) : setup_apply(&s, scope, publish);
     cli_say("%s", json_get_text(json_array_get(json_object_get(s.client, "publish"), 0), "text"));

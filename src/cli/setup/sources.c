@@ -18,10 +18,12 @@
 enum { CLIENT_TIMEOUT_MS = 30000 };
 
 struct sources {
+    struct cli *cli;
     struct arena *arena;
-    const char *site;
+    const char *repository, *site;
     const json_t *commands; /* they print the public registry */
     const json_t *offered;  /* the field `sources`, which a server of 0.8.0 lacks */
+    json_t *by_package;     /* the same field for each package that the server was asked about */
     const json_t *claimed;  /* the values of --from */
     json_t *public;         /* as keys; NULL until the clients have been asked */
 };
@@ -38,12 +40,15 @@ const json_t *project_rules(struct arena *a, const json_t *table, const json_t *
     return NULL;
 }
 
-struct sources *sources_of(struct cli *cli, const json_t *answer)
+struct sources *sources_of(struct cli *cli, const char *repository, const json_t *answer)
 {
     struct arena *a = &cli->arena;
     struct sources *s = arena_alloc(a, sizeof *s);
 
-    *s = (struct sources){ .arena = a,
+    *s = (struct sources){ .cli = cli,
+                           .arena = a,
+                           .repository = repository,
+                           .by_package = json_in(a, json_object()),
                            .commands =
                                json_object_get(project_rules(a, setup_table_read(a), answer), "public"),
                            .site = setup_site_of(a, answer),
@@ -103,16 +108,43 @@ bool source_is_public(struct sources *s, const char *url)
     return json_object_get(s->public, url_source(s->arena, url)) != NULL;
 }
 
-bool source_is_served(struct sources *s, const char *url)
+/* If the request fails, the response for all packages applies, which is stricter. */
+static const json_t *offered_for(struct sources *s, const char *package)
 {
-    const json_t *digest = json_in(s->arena, json_string(url_source_digest(s->arena, url))), *claimed;
+    if (!json_object_get(s->by_package, package)) {
+        const char *rest = arena_printf(s->arena, "/setup?package=%s", cli_escape(s->cli, package));
+        int code;
+        json_t *answer =
+            cli_must(s->cli, "GET", cli_path(s->cli, "repositories", s->repository, rest), NULL, &code);
+        json_object_set_nocheck(s->by_package, package,
+                                answer ? json_object_get(answer, "sources") : (json_t *)s->offered);
+        json_decref(answer);
+    }
+    return json_object_get(s->by_package, package);
+}
+
+static bool is_offered(struct arena *a, const json_t *offered, const char *digest)
+{
+    return merge_has_item(json_object_get(offered, "digests"), json_in(a, json_string(digest)));
+}
+
+bool source_is_served(struct sources *s, const char *url, const char *package, const char **ret_advice)
+{
+    const char *digest = url_source_digest(s->arena, url);
+    const json_t *offered = s->offered, *claimed;
     size_t i;
 
-    if (merge_has_item(json_object_get(s->offered, "digests"), digest))
+    *ret_advice = NULL;
+    if (is_offered(s->arena, offered, digest))
         return true;
     json_array_foreach (s->claimed, i, claimed)
         if (is_below(s->arena, url, json_string_value(claimed)))
             return true;
     /* A mirror cannot be recognized, so any proxy counts. If it is none, no name becomes less private. */
-    return (!s->offered || json_flag_at(s->offered, "public")) && source_is_public(s, url);
+    if ((!offered || json_flag_at(offered, "public")) && source_is_public(s, url))
+        return true;
+    if (package && json_object_get(json_object_get(offered, "contested"), digest))
+        offered = offered_for(s, package);
+    *ret_advice = json_string_at(json_object_get(offered, "contested"), digest);
+    return is_offered(s->arena, offered, digest);
 }

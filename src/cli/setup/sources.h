@@ -9,8 +9,8 @@
 
 struct sources;
 
-/* `answer` is that of GET .../setup. */
-struct sources *sources_of(struct cli *cli, const json_t *answer);
+/* `answer` is that of GET .../setup for the repository. */
+struct sources *sources_of(struct cli *cli, const char *repository, const json_t *answer);
 /* The format's [project] in setup.toml, or NULL. */
 const json_t *project_rules(struct arena *a, const json_t *table, const json_t *answer);
 /* The next URL of `text` from `*at` on, without its credentials, or NULL. Moves `*at` to its end. */
@@ -18,25 +18,30 @@ const char *source_url_next(struct arena *a, const char *text, const char **at);
 bool source_is_here(const struct sources *s, const char *url); /* any URL of this server */
 /* True for the built-in registry of the format's clients. It may run those clients. */
 bool source_is_public(struct sources *s, const char *url);
-/* True if the repository has the packages of this registry, or if --from says so. */
-bool source_is_served(struct sources *s, const char *url);
+/* True if only this registry would supply its packages to the repository, or if --from says so. `package` is
+ * the one name or scope that matters, or NULL. It may ask the server. If the repository has a proxy of the
+ * registry, `*ret_advice` says how to keep other proxies out. Otherwise it is NULL. */
+bool source_is_served(struct sources *s, const char *url, const char *package, const char **ret_advice);
 
 /* --- rewrite.c --- */
 
 struct rewriting {
     struct arena *arena;
     struct sources *sources;
-    json_t *unserved; /* {url_source: URL} of the other registries that a rule has left alone */
+    json_t *unserved;  /* {url_source: URL} of the other registries that a rule has left alone */
+    json_t *contested; /* {url_source: advice} for those of them that the repository has a proxy of */
 };
 
 const char *rewrite_apply(const struct rewriting *r, const json_t *rule, const char *text);
 
 /* --- leftovers.c --- */
 
-/* Both objects have hosts as keys. */
+/* Each object is a set of keys. The first three have hosts. */
 struct leftovers {
     json_t *registries;
-    json_t *direct; /* of Git and URL dependencies */
+    json_t *direct;    /* of Git and URL dependencies */
+    json_t *mirrored;  /* of registries that the client's setup replaces */
+    json_t *variables; /* the names of those that stand for a registry */
 };
 
 json_t *leftovers_checks(struct arena *a, const json_t *answer);   /* those of the format, ready to use */

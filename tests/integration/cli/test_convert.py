@@ -9,6 +9,7 @@ import subprocess
 import pytest
 
 from command_line import FAILED, USAGE, Cli
+from pantera import PASSWORD
 
 OLD = "https://old.example/private"
 RENV = {"R": {"Repositories": [{"Name": "RSPM", "URL": "@ @"}, {"Name": "Internal", "URL": "@ @"}]}}
@@ -67,6 +68,19 @@ DIRECT = [  # Git and URL dependencies
     ("pypi", "requirements.txt", "a @ git+@ @  # https://home.example\n"),
     ("pypi", "uv.lock", 'source = { url = "@ @/a.whl" }\nwheels = [{ url = "@ @/a.whl" }]'),
 ]
+POM = f"""<project><url>https://home.example</url>
+<distributionManagement><repository><url>https://releases.example</url></repository></distributionManagement>
+<repositories><repository><releases></releases><url>{OLD}</url></repository></repositories>
+<scm><url>https://git.example</url></scm></project>"""
+GRADLE = 'repositories { maven { url "$corp" } }\npublishing { repositories { maven { url "$ours" } } }'
+VARIABLE = "takes a registry from the variable {}, which cannot be checked"
+UNCERTAIN = [  # with the warning
+    ("maven", "pom.xml", POM, "points to old.example. After `pantera setup`"),
+    ("maven", "lib/pom.xml", POM.replace(OLD, "${corp.url}"), VARIABLE.format("corp.url")),
+    ("maven", "build.gradle", GRADLE, VARIABLE.format("corp")),
+    ("npm", ".npmrc", "@corp:registry=${CORP}\n//a.example/:_authToken=${TOKEN}", VARIABLE.format("CORP")),
+    ("pypi", "requirements.txt", "--extra-index-url ${CORP}", VARIABLE.format("CORP")),
+]
 
 
 def ids(rows):
@@ -123,6 +137,91 @@ def test_a_git_or_url_dependency_is_a_warning(bench, cli, kind, name, text):
     cli("convert", bench.proxy(kind))
     warning = f"{name} has Git or URL dependencies on old.example, which bypass Pantera."
     assert cli.err == f"pantera: warning: {warning}\n"
+
+
+def two_proxies(bench, kind, has_mirror=False, **keys):
+    """A group, and its second proxy, which is of the mock's /private. A mirror is private too."""
+    members = [bench.proxy(kind, "/public", private=has_mirror), bench.proxy(kind, "/private", **keys)]
+    return bench.repository(f"{kind}-group", members=members), members[1]
+
+
+def advice_follow(cli):
+    cli(*shlex.split(re.search("`pantera (repo edit .*)`", cli.err)[1]))
+
+
+@pytest.mark.parametrize("kind, name, text", REWRITTEN, ids=ids(REWRITTEN))
+def test_a_registry_stays_while_another_proxy_could_supply_its_packages(bench, cli, kind, name, text):
+    group, _ = two_proxies(bench, kind)
+    text = text.replace("@ @", f"{bench.up.url}/private")
+    path = write(cli, name, text)
+    cli("convert", group, code=FAILED)
+    assert path.read_text() == text and "--set private=true" in cli.err and "does not proxy" not in cli.err
+    advice_follow(cli)
+    assert cli.json("convert", group)["converted"] == [name]
+
+
+@pytest.mark.parametrize("name", [".npmrc", "package-lock.json"])
+@pytest.mark.parametrize(
+    "has_mirror, keys", [(False, {"only_upstream": ["@corp/*"]}), (False, {}), (True, {"private": True})]
+)
+def test_the_advice_keeps_a_stranger_out_of_the_scope(bench, cli, name, has_mirror, keys):
+    group, proxy = two_proxies(bench, "npm", has_mirror, **keys)
+    for folder, version in ("private", "1.0.0"), ("public", "1.9.0"):
+        dist = {"tarball": f"{bench.up.url}/{folder}/@team/ui/-/ui-{version}.tgz", "shasum": "0" * 40}
+        release = {"name": "@team/ui", "version": version, "dist": dist}
+        page = {"name": "@team/ui", "versions": {version: release}}
+        for spelling in "@team/ui", "@team%2fui", "@team%2Fui":
+            bench.offer(f"{folder}/{spelling}", page)
+    texts = {".npmrc": "@team:registry={}/", "package-lock.json": '"resolved": "{}/@team/ui/-/ui-1.0.0.tgz"'}
+    write(cli, name, texts[name].format(f"{bench.up.url}/private"))
+    cli("convert", group, code=FAILED)
+    advice_follow(cli)
+    assert cli.json("convert", group)["converted"] == [name]
+    assert list(json.loads(bench.admin.repo("GET", f"/{group}/@team%2fui").body)["versions"]) == ["1.0.0"]
+    limit = bench.admin.must("GET", f"/repositories/{proxy}")["repo"].get("only_upstream", [])
+    assert limit[:-1] == keys.get("only_upstream", [])
+
+
+@pytest.mark.parametrize("denied", ["@team/*", "@team/ui"])
+def test_a_scope_stays_if_its_proxy_denies_a_part_of_it(bench, cli, denied):
+    group, _ = two_proxies(bench, "npm", private=True, deny_upstream=[denied])
+    write(cli, ".npmrc", f"@team:registry={bench.up.url}/private\n")
+    cli("convert", group, code=FAILED)
+    assert "Remove @team/* from the deny_upstream" in cli.err
+
+
+def test_a_limit_that_cannot_be_checked_needs_a_confirmation(bench, cli):
+    group, _ = two_proxies(bench, "gem", only_upstream=["corp-*"])
+    write(cli, "Gemfile", f"source '{bench.up.url}/private' do\n  gem 'a'\nend\n")
+    cli("convert", group, code=FAILED)
+    assert cli.json(*shlex.split(re.search("`pantera (.*)`", cli.err)[1]))["converted"] == ["Gemfile"]
+
+
+def test_the_advice_shows_only_what_the_caller_may_see(bench, cli):
+    group, proxy = two_proxies(bench, "npm", only_upstream=["@secret/*"])
+    write(cli, ".npmrc", f"@team:registry={bench.up.url}/private\n")
+    for readable in [group], [group, proxy]:
+        user = f"reader-of-{readable[-1]}"
+        bench.admin.must("PUT", f"/roles/{user}", {"permissions": {name: ["read"] for name in readable}})
+        bench.admin.must("PUT", f"/users/{user}", {"pass": PASSWORD, "roles": [user]})
+        cli.login(user)("convert", group, code=FAILED)
+        assert "Ask an administrator" in cli.err and "@secret" not in cli.err
+        assert (f"'{proxy}'" in cli.err) == (proxy in readable)
+
+
+@pytest.mark.parametrize("kind, name, text, warning", UNCERTAIN, ids=ids(UNCERTAIN))
+def test_a_source_that_may_lead_elsewhere_is_a_warning(bench, cli, kind, name, text, warning):
+    write(cli, name, text)
+    said = cli("convert", bench.proxy(kind))
+    assert f"warning: {name} {warning}" in cli.err and "need to be converted" not in said + cli.err
+    assert cli.err.count("warning") == 1
+
+
+def test_yarns_default_registry_is_replaced_without_yarn(bench, cli):
+    path = write(cli, "yarn.lock", '  resolved "https://registry.yarnpkg.com/a/-/a-1.tgz#ab"\n')
+    group, _ = bench.group("npm")
+    cli("convert", group, env={"PATH": "/nonexistent"})
+    assert path.read_text() == f'  resolved "http://{bench.host}/{group}/a/-/a-1.tgz#ab"\n'
 
 
 def test_gradle_may_publish_elsewhere(bench, cli):

@@ -78,6 +78,18 @@ def test_pip_gets_our_package_and_public_ones_only_through_a_group(bench, w):
     w.run(f"{DOWNLOAD} ours public && ls ours-1.0.0-* public-99.0-*")
 
 
+def test_the_client_keeps_its_group_or_is_told_of_the_change(bench, w):
+    hosted, outside, proxy = bench.repository("pypi"), bench.repository("pypi"), bench.proxy("pypi")
+    better = bench.repository("pypi-group", members=[hosted, outside, proxy], upload_to=hosted)
+    chosen = bench.repository("pypi-group", members=[hosted, proxy])
+    w.run(f"pantera setup pip {chosen}")
+    for _ in range(2):
+        assert "now installs" not in w.run(f"pantera setup pip {hosted} --publish")
+        assert f"/{chosen}/" in w.path("~/.config/pip/pip.conf").read_text()
+    said = w.run(f"pantera setup pip {outside} --publish")
+    assert f"install from '{chosen}', and now installs from '{better}'" in said
+
+
 def test_gem_loses_its_public_source_and_keeps_a_private_one(bench, w):
     public, private = w.run("ruby -e 'puts Gem.default_sources'").strip(), "https://private.example/"
     w.write("~/.gemrc", f":sources: ['{public}', '{private}']\n")
