@@ -3,7 +3,8 @@
 CREATE TABLE name_source (                  -- the group has served the name from this proxy
     group_id INTEGER NOT NULL,
     name TEXT NOT NULL,                     -- as package_key spells it, or a scope such as '@corp/*'
-    member_id INTEGER NOT NULL,
+    member_id INTEGER NOT NULL,             -- 0 for a scope that a public proxy has supplied
+    was_private INTEGER NOT NULL,           -- Only the upgrade records the names of public proxies.
     PRIMARY KEY (group_id, name, member_id)
 ) WITHOUT ROWID;
 CREATE INDEX name_source_by_member ON name_source (member_id);
@@ -19,6 +20,7 @@ CREATE TABLE former_member (                -- a private member that has left th
     member_id INTEGER NOT NULL,
     name TEXT NOT NULL,
     is_proxy INTEGER NOT NULL,
+    newest_peer_id INTEGER NOT NULL,        -- the highest id among the members that it was listed with
     PRIMARY KEY (group_id, member_id)
 ) WITHOUT ROWID;
 CREATE INDEX former_member_by_member ON former_member (member_id);

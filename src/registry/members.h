@@ -61,6 +61,8 @@ const struct repo *member_repo(struct registry *r, const struct group_member *m)
 /* For a package that was not found: if some proxy was not asked, `why` gets the reason and the remedy. */
 void members_note_absence(struct registry *r, struct arena *a, const struct repo *repo,
                           const struct members *m, const char *package, struct why *why);
+/* For an upstream's 401 or 403: if it may keep other proxies from answering, `why` gets the remedy. */
+void members_note_rejection(const struct members *m, struct why *why);
 /* Notes for an explained request which members are asked. */
 void members_explain(struct http_request *req, const struct repo *repo, const struct members *m,
                      const char *package);

@@ -91,6 +91,27 @@ void members_note_absence(struct registry *r, struct arena *a, const struct repo
                      package, last->name);
 }
 
+/* --- a private upstream that rejects requests --- */
+
+void members_note_rejection(const struct members *m, struct why *why)
+{
+    const struct why cause = *why;
+    const struct group_member *claimant = NULL;
+
+    for (unsigned i = 0; i < m->count; i++) {
+        const struct group_member *member = &m->list[i];
+        if (claimant && member->proxy && member->standing != STANDING_STAND_IN) {
+            fail(why, ERR_UPSTREAM_REFUSED,
+                 "%.110s. The private proxy '%s' is asked first: check its credentials, or set its "
+                 "refuses_unknown or private=false",
+                 cause.text, claimant->name);
+            return;
+        }
+        if (!claimant && member_may_have_name(member))
+            claimant = member;
+    }
+}
+
 /* --- explain --- */
 
 static void limits_explain(struct http_request *req, const struct group *group, const char *package)

@@ -56,19 +56,13 @@ static struct cached_owner owner_load(struct registry *r, int64_t group_id, cons
     return owner;
 }
 
-/* A stand-in has lost the name, and with it the versions that it has supplied. */
-static bool may_own(const struct members *members, unsigned position)
-{
-    return position < members->count && members->list[position].standing != STANDING_STAND_IN;
-}
-
 struct version_owner owner_of_path(struct registry *r, const struct repo *group,
                                    const struct members *members, const char *path)
 {
     struct file_owner row = owner_load(r, group->id, path).row;
     unsigned position = members_position(members, row.member_id);
 
-    return (struct version_owner){ may_own(members, position), position, row.digests };
+    return (struct version_owner){ position < members->count, position, row.digests };
 }
 
 static struct owned_release release_of(struct arena *a, const struct repo *group,
@@ -110,6 +104,12 @@ static void unwritten_owner_note(struct cache_key key, int64_t member_id)
 
     if (unwritten_owner_get(key) == 0)
         shared_cache_put(CACHE_FILE_OWNERS, key, &owner, sizeof owner);
+}
+
+/* A stand-in has lost the name. It keeps the files that it has supplied, but gets no further ones. */
+static bool may_own(const struct members *members, unsigned position)
+{
+    return position < members->count && members->list[position].standing != STANDING_STAND_IN;
 }
 
 /* members->count: no member has a row. */
@@ -301,6 +301,6 @@ void name_record(struct http_request *req, const struct repo_ref *group, const s
     const char *scope = package_scope(&req->arena, repo->type, package);
     if (member->standing == STANDING_CLAIMANT)
         name_source_record(w, repo->id, package_key(&req->arena, repo->type, package), member->id);
-    if (scope && claim->kind != CLAIM_SCOPE && !claim_has_source(claim, member->id))
-        name_source_record(w, repo->id, scope, member->id);
+    if (scope && claim->kind != CLAIM_SCOPE && !claim->is_scope_public)
+        name_source_record(w, repo->id, scope, member->is_private ? member->id : 0);
 }

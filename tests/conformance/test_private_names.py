@@ -2,6 +2,7 @@
 """A stranger publishes our names and versions to the public upstream. Seeded histories add outages and change
 the group's members, with default settings. No client gets the stranger's bytes, and public packages keep
 working. A failed test prints its history."""
+
 import contextlib
 import random
 import re
@@ -168,9 +169,18 @@ class History(Supply):
 
 @pytest.mark.upgraded
 @pytest.mark.parametrize("kind", FORMATS, ids=str)
-@pytest.mark.parametrize("source, seed", [("password", 0), ("hosted", 0),
-                                          *(pytest.param(source, seed, marks=pytest.mark.long)
-                                            for source in ("password", "hosted", "limited") for seed in (1, 2))])
+@pytest.mark.parametrize(
+    "source, seed",
+    [
+        ("password", 0),
+        ("hosted", 0),
+        *(
+            pytest.param(source, seed, marks=pytest.mark.long)
+            for source in ("password", "hosted", "limited")
+            for seed in (1, 2)
+        ),
+    ],
+)
 def test_no_client_gets_the_bytes_of_a_stranger(place, kind, relays, source, seed):
     History(place, kind, relays, source, seed).play()
 
@@ -183,8 +193,12 @@ def run_command_in(place, response, which=-1):
 
 
 @pytest.mark.upgraded
-@pytest.mark.parametrize("kind", [kind for kind in FORMATS if kind.merges_members and kind.name != "conan"], ids=str)
-@pytest.mark.parametrize("remedy", [pytest.param(0, id="mirror", marks=pytest.mark.long), pytest.param(1, id="allow")])
+@pytest.mark.parametrize(
+    "kind", [kind for kind in FORMATS if kind.merges_members and kind.name != "conan"], ids=str
+)
+@pytest.mark.parametrize(
+    "remedy", [pytest.param(0, id="mirror", marks=pytest.mark.long), pytest.param(1, id="allow")]
+)
 def test_the_error_names_the_command_that_mixes_sources(place, kind, relays, remedy):
     supply = Supply(place, kind, relays)
     supply.stranger_publishes("1.9.0")
@@ -193,3 +207,15 @@ def test_the_error_names_the_command_that_mixes_sources(place, kind, relays, rem
     run_command_in(place, supply.get("1.9.0"), remedy)
     wait_until("both sources", lambda: supply.get("1.9.0").status == 200)
     assert supply.get("1.0.0").body == supply.ours["1.0.0"]
+
+
+@pytest.mark.upgraded
+@pytest.mark.parametrize("kind", [kind for kind in FORMATS if kind.name in ("apk", "deb", "rpm")], ids=str)
+def test_updates_can_come_from_a_second_private_upstream(place, kind, relays):
+    supply = Supply(place, kind, relays)
+    place.configure(supply.public, private=True)
+    assert supply.get("1.0.0").body == supply.ours["1.0.0"]
+    supply.settle()
+    supply.stranger_publishes("1.9.0")
+    assert supply.listed() == {"1.0.0", "1.9.0"}
+    assert supply.get("1.9.0").status == 200

@@ -485,8 +485,8 @@ struct file_want {
     enum err (*locate)(const struct document_source *index, const struct file_want *want, struct arena *a,
                        struct file_facts *ret, struct why *why); /* NOT_FOUND: it has no such file */
     /* If `index` describes only this file: the list of the package's versions. It tells whether a private
-     * proxy owns the name. When upstream fails, `locate` reads its stored copy, to tell whether the proxy owns
-     * the version. Or NULL. */
+     * proxy owns the name. When upstream fails, `locate` reads its stored copy, to tell whether the proxy
+     * owns the version. Or NULL. */
     const struct document *version_list;
     /* `locate` only looks up a key in a large table that `compose` has made, and checks its bounds. It runs
      * in the server, because copying the table for each file would cost much more than the search. */

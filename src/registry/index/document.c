@@ -14,13 +14,11 @@
 #include <string.h>
 
 #include "pantera/base/buf.h"
-#include "pantera/base/claim.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
-#include "pantera/base/work.h"
 #include "pantera/http/record.h"
 #include "pantera/http/tether.h"
 #include "pantera/meta/repositories/settings.h"
@@ -30,210 +28,12 @@
 #include "pantera/reply/explain.h"
 #include "pantera/sign.h"
 #include "pantera/worker/address.h"
-#include "src/registry/index/compose.h"
-#include "src/registry/index/composed_reply.h"
+#include "src/registry/index/gather.h"
 #include "src/registry/index/name_owners.h"
 #include "src/registry/policy/name_search.h"
 #include "src/registry/recorded_owner.h"
 
 enum { LEFT_OUT_MOST = 4096 };
-
-struct gather {
-    struct http_request *req; /* NULL: it has ended */
-    bool has_proxy, has_rival_proxies;
-    struct worker *worker;
-    struct arena arena;
-    struct document document;
-    struct repo_ref repo;
-    const char *repo_type, *base;
-    registry_fail_cb *failed; /* of registry_document */
-    document_cb *done;        /* of registry_document_read */
-    void *arg;
-    struct members members;
-    bool records_owners;
-    struct version_owner recorded; /* for document.ret_owner */
-    struct source **sources;
-    unsigned count, pending;
-    bool may_conceal;
-    bool awaits_first_copy; /* document.takes_any_copy, and no member had one */
-    bool strict;            /* a group that allows no partial index */
-    struct buf left_out;    /* names of members that failed */
-    unsigned char key[32];
-    struct composed *making; /* set if we make the document */
-    struct signer *signer;   /* of a signed document that we make */
-    enum err sign_err;
-    struct why sign_why;
-    struct compose_wait wait;
-    struct composed *text, *packed; /* while and after the document is compressed */
-    ARENA_ROOM(room, 512);
-};
-
-static void gather_free(struct gather *g)
-{
-    for (unsigned i = 0; i < g->count; i++)
-        source_free(g->sources[i]);
-    if (g->packed)
-        composed_release(g->packed);
-    signer_free(g->signer);
-    buf_free(&g->left_out);
-    arena_release(&g->arena);
-    tether_free(g);
-}
-
-/* --- answering --- */
-
-/* Names the members that the document lacks. */
-static void partial_warn(struct http_request *req, const struct composed *c, const struct buf *left_out)
-{
-    if (left_out->length || c->partial)
-        http_set_header(req, "X-Pantera-Partial",
-                        arena_printf(&req->arena, "%s%s%s", left_out->length ? left_out->data : "",
-                                     left_out->length && c->partial ? ", " : "",
-                                     c->partial ? c->partial : ""));
-}
-
-static void gather_fail(struct gather *g, enum err e, const struct why *why)
-{
-    struct http_request *req = g->req;
-
-    if (req) {
-        const struct repo *repo = registry_repo(g->worker->registry, g->repo.name);
-        struct why told = why ? *why : (struct why){ "" };
-        rate_limit_pass_on(req, repo, e);
-        if (e == ERR_NOT_FOUND && g->members.list && !g->recorded.is_known &&
-            (g->members.withholds || g->count == 0))
-            members_note_absence(g->worker->registry, &g->arena, repo, &g->members, g->document.package,
-                                 &told);
-        if (g->done)
-            g->done(req, e, &told, NULL, 0, g->arg);
-        else
-            g->failed(req, e, &told);
-    }
-    gather_free(g);
-}
-
-/* Answers with a file of the document, or of an earlier one that contains it. */
-static void answer_file(struct gather *g, struct composed *c)
-{
-    const char *name = g->document.file;
-    struct composed *older = composed_file(c, name) ? NULL : composed_with(c->kind, g->repo.id, name);
-    struct why why;
-
-    if (!older && !composed_file(c, name))
-        g->failed(g->req, fail(&why, ERR_NOT_FOUND, "'%.200s' not found", name), &why);
-    else
-        composed_reply(g->req, older ? older : c, composed_file(older ? older : c, name), NULL, g->failed);
-    if (older)
-        composed_release(older);
-}
-
-/* Takes the reference to `c`. */
-static void gather_answer(struct gather *g, struct composed *c)
-{
-    struct http_request *req = g->req;
-
-    if (req && req->explanation && c->answer.held) {
-        req->explanation->held = arena_strdup(&req->arena, c->answer.held);
-        req->explanation->held_is_whole =
-            strlen(c->answer.held) < HELD_BYTES && !(c->kind->catalog && c->kind->undated);
-    }
-    if (req && c->answer.waiting)
-        explain_waiting(req, c->answer.waiting);
-    if (c->err || !cluster_current(g->worker->cluster)) {
-        gather_fail(g, c->err ? c->err : ERR_NOT_CURRENT, c->why);
-    } else {
-        if (req)
-            partial_warn(req, c, &g->left_out);
-        if (req && g->done)
-            g->done(req, OK, c->why, c->data ? c->data : "", c->size, g->arg);
-        else if (req && g->document.file)
-            answer_file(g, c);
-        else if (req)
-            composed_reply(req, c, NULL, g->packed, g->failed);
-        gather_free(g);
-    }
-    composed_release(c);
-}
-
-/* After an error the client gets the text. */
-static void on_packed(struct compose_wait *wait, struct composed *packed)
-{
-    struct gather *g = container_of(wait, struct gather, wait);
-
-    if (packed->err)
-        composed_release(packed);
-    else
-        g->packed = packed;
-    gather_answer(g, g->text);
-}
-
-#define READ_AT_ONCE_BELOW KIB(256)
-
-/* A format parses the document on the loop, which cannot wait for memory. So the pool waits, and passes its
- * claim on as a promise. */
-struct reading_turn {
-    struct work work;
-    struct gather *gather;
-    struct composed *composed;
-    size_t promised; /* 0: the node has no memory */
-};
-
-static void turn_take(struct work *work)
-{
-    struct reading_turn *t = container_of(work, struct reading_turn, work);
-
-    t->promised = claim_cover(claim_for_text(t->composed->size), 0) ? claim_pass_on() : 0;
-}
-
-static void on_turn(struct work *work)
-{
-    struct reading_turn *t = container_of(work, struct reading_turn, work);
-    struct why why;
-
-    if (t->promised) {
-        gather_answer(t->gather, t->composed);
-    } else {
-        gather_fail(t->gather, memory_refuse(&why), &why);
-        composed_release(t->composed);
-    }
-    memory_withdraw(t->promised);
-    free(t);
-}
-
-static void turn_await(struct gather *g, struct composed *c)
-{
-    struct reading_turn *t = malloc(sizeof *t);
-
-    check(t != NULL);
-    *t = (struct reading_turn){ .gather = g, .composed = c };
-    work_submit_parser(WORK_INDEXES, (struct work_input){ .parsed = c->size }, &t->work, &g->worker->loop,
-                       turn_take, on_turn);
-}
-
-/* Takes the reference to `c`. Ranges count the bytes of the text. */
-static void gather_end(struct gather *g, struct composed *c)
-{
-    const struct document_kind *kind = g->document.kind;
-
-    if (g->done && c->err == OK && kind->is_for_client && kind->is_for_client(c->data, c->size)) {
-        g->done = NULL;
-        g->failed = reply_fail;
-    }
-    if (g->req && g->done && c->err == OK && c->size >= READ_AT_ONCE_BELOW) {
-        turn_await(g, c);
-        return;
-    }
-    if (!g->req || g->done || c->err || !composed_is_packable(c) || !http_accepts_gzip(g->req) ||
-        (composed_serves_ranges(c) && http_header(g->req, "range"))) {
-        gather_answer(g, c);
-        return;
-    }
-    g->text = c;
-    g->wait.done = on_packed;
-    struct composed *packed = composed_packed(c, g->worker, &g->wait);
-    if (packed)
-        on_packed(&g->wait, packed);
-}
 
 /* --- MAKE --- */
 
@@ -683,7 +483,7 @@ static void sources_open(struct gather *g, const struct repo *repo)
     unsigned n = 0, proxy_count = 0;
 
     registry_read_begin(r);
-    if (!g->document.expected) /* Then a stand-in has the same bytes. */
+    if (g->document.ret_owner && !g->document.expected) /* A tag can move, so it goes with the name. */
         members_drop_stand_ins(&g->members);
     struct members members = g->members;
     members_explain(g->req, repo, &members, g->document.package);
@@ -700,6 +500,9 @@ static void sources_open(struct gather *g, const struct repo *repo)
     unsigned holder = copy_holder(g, &members);
     for (unsigned i = 0; i < members.count; i++) {
         const struct repo *member = member_repo(r, &members.list[i]);
+        /* A stand-in stays among the members, because it still owns the files that it has supplied. */
+        if (members.list[i].standing == STANDING_STAND_IN && !g->document.expected)
+            continue;
         if (!member || (holder < members.count && i != holder &&
                         !member_has_file(r, &members.list[i], g->document.path)))
             continue;

@@ -18,9 +18,8 @@
 enum { CONTESTS_MAX = 64 };
 
 struct column {
-    int64_t member_id;
-    unsigned position; /* document_source.position */
-    bool is_proxy, is_private;
+    struct group_member member; /* without its name */
+    unsigned position;          /* document_source.position */
 };
 
 struct name_row {
@@ -33,6 +32,7 @@ struct name_row {
 struct name_owners {
     struct repo_ref group;
     const char *type;
+    bool is_distribution;
     struct column *columns;
     unsigned column_count;
     struct name_row *rows;
@@ -63,7 +63,9 @@ static struct name_row *row_add(struct name_owners *o, const char *name)
 
     *row = (struct name_row){ arena_strdup(o->arena, name), arena_alloc(o->arena, o->column_count + 1) };
     for (unsigned i = 0; i < o->column_count; i++)
-        standing_set(row, i, o->columns[i].is_private ? STANDING_CLAIMANT : STANDING_ORDINARY);
+        standing_set(row, i,
+                     o->columns[i].member.proxy && o->columns[i].member.is_private ? STANDING_CLAIMANT
+                                                                                   : STANDING_ORDINARY);
     return row;
 }
 
@@ -79,11 +81,15 @@ struct name_owners *name_owners_new(struct arena *a, const struct repo *group, s
         return NULL;
     struct name_owners o = { .group = repo_ref_of(group),
                              .type = arena_strdup(a, group->type),
+                             .is_distribution = members->is_distribution,
                              .columns = arena_alloc(a, count * sizeof *o.columns),
                              .column_count = count };
     for (unsigned i = 0; i < count; i++) {
-        const struct document_source *s = &sources[i]->pub;
-        o.columns[i] = (struct column){ sources[i]->repo.id, s->position, s->proxied, s->is_private_proxy };
+        const struct group_member *member = group_member_find(members, sources[i]->repo.id);
+        if (member) /* Otherwise it has just left. */
+            o.columns[i].member = *member;
+        o.columns[i].member.name = NULL;
+        o.columns[i].position = sources[i]->pub.position;
     }
     return arena_memdup(a, &o, sizeof o);
 }
@@ -99,7 +105,7 @@ struct loading {
 static bool is_of_other_suite(const struct name_owners *o, const struct name_claim *claim)
 {
     for (unsigned i = 0; i < o->column_count; i++)
-        if (o->columns[i].member_id == claim->holder_id)
+        if (o->columns[i].member.id == claim->holder_id)
             return false;
     return claim_is_per_suite(claim, o->type);
 }
@@ -111,11 +117,11 @@ static void claim_load(const char *name, void *loading)
 
     arena_reset(&l->scratch);
     const struct name_claim claim = name_claim_of(l->reader, &l->scratch, l->group, o->type, name);
-    if (claim.kind == CLAIM_NONE_YET || is_of_other_suite(o, &claim))
+    if ((claim.kind == CLAIM_NONE_YET && claim.source_count == 0) || is_of_other_suite(o, &claim))
         return;
     struct name_row *row = row_add(o, package_key(&l->scratch, o->type, name));
     for (unsigned i = 0; i < o->column_count; i++) {
-        const struct group_member *member = group_member_find(l->group, o->columns[i].member_id);
+        const struct group_member *member = group_member_find(l->group, o->columns[i].member.id);
         standing_set(row, i, member ? claim_standing(&claim, l->group, member) : STANDING_EXCLUDED);
     }
 }
@@ -140,7 +146,7 @@ void name_owners_record(const struct name_owners *owners, struct worker *w)
 {
     for (unsigned i = 0; owners && i < owners->contest_count; i++) {
         const struct name_row *row = &owners->contests[i];
-        name_source_record(w, owners->group.id, row->name, owners->columns[row->won_by - 1].member_id);
+        name_source_record(w, owners->group.id, row->name, owners->columns[row->won_by - 1].member.id);
     }
 }
 
@@ -173,7 +179,10 @@ static void presence_note(struct name_owners *o, unsigned column, const char *na
     if (standing_get(row, column) != STANDING_CLAIMANT)
         return;
     for (unsigned later = column + 1; later < o->column_count; later++) {
-        if (!o->columns[later].is_proxy || standing_get(row, later) >= STANDING_STAND_IN)
+        struct group_member rival = o->columns[later].member;
+        rival.standing = standing_get(row, later);
+        if (rival.standing >= STANDING_STAND_IN ||
+            !claimant_displaces(&o->columns[column].member, &rival, o->is_distribution))
             continue;
         standing_set(row, later, STANDING_STAND_IN);
         row->won_by = column + 1;
@@ -243,11 +252,13 @@ void name_owners_parcel(struct parcel *p, struct name_owners **owners)
         return;
     struct name_owners *o = *owners;
     parcel_text(p, &o->type);
+    parcel_bool(p, &o->is_distribution);
     parcel_list(p, &o->columns, &o->column_count, sizeof *o->columns);
     for (unsigned i = 0; i < o->column_count; i++) {
         PARCEL_NUMBER(p, o->columns[i].position);
-        parcel_bool(p, &o->columns[i].is_proxy);
-        parcel_bool(p, &o->columns[i].is_private);
+        parcel_bool(p, &o->columns[i].member.proxy);
+        parcel_bool(p, &o->columns[i].member.is_private);
+        parcel_bool(p, &o->columns[i].member.is_limited);
     }
     struct name_row *rows = o->rows;
     unsigned count = o->row_count;

@@ -3,7 +3,7 @@
  * proxy, or are known to hold the name:
  *
  *   the answer            the proxies after it
- *   it has the name       become stand-ins
+ *   it has the name       become stand-ins, unless they are incumbents
  *   it lacks the name     keep their standing
  *   a failure             become stand-ins, unless the group has already served the name from them
  *   a lasting rejection   keep their standing. Some registries show no lists, and wrong credentials fail the
@@ -45,12 +45,14 @@ static void absence_note(struct members *members)
     members->list[members->asked++].lacks_name = true;
 }
 
+/* Distributions have only catalogs, so no search is about one. */
 static void presence_note(struct members *members)
 {
-    members->claim =
-        (struct name_claim){ .kind = CLAIM_PROXY, .holder_id = members->list[members->asked].id };
+    const struct group_member *claimant = &members->list[members->asked];
+
+    members->claim = (struct name_claim){ .kind = CLAIM_PROXY, .holder_id = claimant->id };
     while (++members->asked < members->count)
-        if (members->list[members->asked].proxy) {
+        if (claimant_displaces(claimant, &members->list[members->asked], false)) {
             members->list[members->asked].standing = STANDING_STAND_IN;
             members->withholds = true;
         }
@@ -100,7 +102,8 @@ static void failure_note(struct search *s, struct outcome failure)
     }
     for (unsigned i = ++members->asked; i < members->count; i++) {
         struct group_member *later = &members->list[i];
-        if (later->proxy && !member_owns_package(s->worker->reader, s->question.group.id, later->id, name))
+        if (later->proxy && later->standing != STANDING_INCUMBENT &&
+            !member_owns_package(s->worker->reader, s->question.group.id, later->id, name))
             later->standing = STANDING_STAND_IN;
     }
 }

@@ -94,9 +94,11 @@ static bool is_hosted(struct registry *r, struct arena *a, const struct members 
 static void claim_trace(struct ownership_trace *trace, const struct group *group, const char *name,
                         const char *scope)
 {
-    trace_add(trace, GEN_FOLDER, gen_artifact_hash(group->id, name));
-    if (scope)
-        trace_add(trace, GEN_FOLDER, gen_artifact_hash(group->id, scope));
+    for (unsigned i = 0; i < group->id_count; i++) {
+        trace_add(trace, GEN_FOLDER, gen_artifact_hash(group->ids[i], name));
+        if (scope)
+            trace_add(trace, GEN_FOLDER, gen_artifact_hash(group->ids[i], scope));
+    }
     for (unsigned i = 0; i < group->former_count; i++)
         trace_add(trace, GEN_PACKAGE, gen_package_hash(group->formers[i].id, ""));
     for (unsigned i = 0; i < group->member_count; i++) {

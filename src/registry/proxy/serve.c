@@ -96,6 +96,8 @@ static enum progress serve_fail(struct serve *s)
     if (o->err == ERR_NOT_FOUND && !has_record)
         members_note_absence(s->worker->registry, &s->req->arena, repo, &s->members, s->want.package,
                              &o->why);
+    if (o->err == ERR_UPSTREAM_REFUSED)
+        members_note_rejection(&s->members, &o->why);
     s->failed(s->req, o->err, &o->why);
     return PROGRESS_ANSWERED;
 }

@@ -76,6 +76,9 @@ void serve_recall_owner(struct serve *s, const struct repo *repo)
         s->notes[owner.position].had_version = true;
     } else if (owner.is_known) {
         s->facts.recorded_owner = owner;
+        if (s->members.list[owner.position].standing ==
+            STANDING_STAND_IN) /* A served file keeps its bytes. */
+            s->members.list[owner.position].standing = STANDING_ORDINARY;
     } else if (want->change != FILE_EXPIRES && file_identify(a, repo->type, path).kind != FILE_CHANGING) {
         s->records_owner = !want->accompanies && !want->hidden;
         release_owner_prefer(s);
@@ -201,15 +204,16 @@ static bool name_was_served_by_other(const struct serve *s, const struct repo *p
     return false;
 }
 
-/* Where no index lists each file, an upstream can have files without a list of versions. The name is then
- * known to be public only if the group has served it from another proxy. */
+/* Where no index lists each file, an upstream can have files without a list of versions. A name that
+ * nobody has claimed is known to be public if the group has served it from another proxy. */
 static bool may_be_private_name(const struct serve *s, const struct repo *proxy)
 {
     const struct group_member *member = &s->members.list[s->step.member];
+    bool is_unproven = member->lacks_name && s->want.index_optional;
 
-    if (member->lacks_name && s->want.index_optional)
-        return !name_was_served_by_other(s, proxy);
-    return member_may_have_name(member);
+    if (!is_unproven && !member_may_have_name(member))
+        return false;
+    return s->members.claim.kind != CLAIM_NONE_YET || !name_was_served_by_other(s, proxy);
 }
 
 /* This reads the records again, because another node may just have written one. */

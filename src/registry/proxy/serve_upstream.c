@@ -196,7 +196,9 @@ static bool group_allows_name(struct serve *s, const struct repo *repo, const ch
     enum name_standing standing = decision_standing(&name, registry_group(repo), member);
 
     s->members.claim = name.claim;
-    if (standing == STANDING_STAND_IN && is_of_other_suite(s, repo, &name.claim))
+    bool has_served_file =
+        s->facts.recorded_owner.is_known && s->facts.recorded_owner.position == s->step.member;
+    if (standing == STANDING_STAND_IN && (has_served_file || is_of_other_suite(s, repo, &name.claim)))
         standing = STANDING_ORDINARY;
     member->standing = standing;
     s->members.withholds |= standing >= STANDING_STAND_IN;

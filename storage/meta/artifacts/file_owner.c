@@ -181,6 +181,8 @@ static enum err owners_forget(struct txn *t, const json_t *args, json_t **ret_re
     int64_t rows = files;
     if (!more && named_whole(args))
         more = name_sources_forget_matching(t, group_id, named_whole(args), &rows);
+    else if (!more && files > 0)
+        name_source_forget_sole(t, group_id, arg_text(args, "package"));
     if (rows == 0)
         return fail(why, ERR_NOT_FOUND,
                     "the group has no recorded owner for this name. To reuse the name of a deleted version, "

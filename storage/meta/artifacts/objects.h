@@ -67,7 +67,9 @@ bool index_queue_forget(struct txn *t, int64_t repo_id);
 bool deleted_forget(struct txn *t, int64_t repo_id);
 /* Begins to adjust a repository's blocks to its new configuration. Returns the result of cooldown.review. */
 json_t *cooldown_review(struct txn *t, int64_t repo_id);
-/* artifact_put.c: deletes one file, or keeps it as a deleted one. NOT_FOUND: there is no such file. */
+/* file_delete.c: path_delete for the `item` of a commit, or NULL. */
+enum err file_delete(struct txn *t, int64_t repo_id, const char *path, const json_t *item, struct why *why);
+/* Deletes one file, or keeps it as a deleted one. NOT_FOUND: there is no such file. */
 enum err path_delete(struct txn *t, int64_t repo_id, const char *path, struct why *why);
 /* Makes `to` a hidden file with the bytes of `from`. False: `from` is missing, or `to` is taken. */
 bool path_duplicate(struct txn *t, int64_t repo_id, const char *from, const char *to);
@@ -115,7 +117,7 @@ const char *caller_hidden(struct txn *t, const json_t *args, const char *const *
 /* retired.c: call it for each deleted file, so that nobody takes over its package. `name`: the
  * artifact's name, NULL for a hidden document. `type`: from retired_type. */
 void retired_add(struct txn *t, int64_t repo_id, const char *type, const char *path, const char *name);
-/* The package `name` (or NULL) was published to a hosted repository, which keeps its scope in the same way. */
+/* The package `name` (or NULL) was published, so its repository keeps its scope in the same way. */
 void scope_claim(struct txn *t, int64_t repo_id, const char *name);
 const char *retired_type(struct txn *t, int64_t repo_id); /* NULL: not hosted, nothing to remember */
 /* repo_key.c: deletes the signing keys of a repository. */

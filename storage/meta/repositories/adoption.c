@@ -3,7 +3,7 @@
  * trace of those, so each cached file is *adopted*: the proxy becomes its owner, unless it has one.
  *
  * That happens when a group gets its second proxy, and once at the upgrade to 0.9.0. The upgrade also records
- * names and scopes. Private proxies come first, so a later proxy finds out that it shares a name. */
+ * names and scopes. */
 #include <string.h>
 
 #include "pantera/meta/artifacts/file_owner.h"
@@ -47,21 +47,16 @@ static void owner_adopt(struct txn *t, const struct adoption *job, const struct 
                                              version_key(a, job->type, file->version) });
 }
 
+/* A public proxy's names matter only if a private one could claim them. */
 static void name_adopt(struct txn *t, const struct adoption *job, const char *package)
 {
-    const char *name = package_key(txn_arena(t), job->type, package);
     const char *scope = package_scope(txn_arena(t), job->type, package);
-    bool is_shared =
-        sql_exists(t, "SELECT 1 FROM name_source WHERE group_id = ? AND name = ? AND member_id <> ?",
-                   job->group_id, name, job->member_id);
 
-    if (job->is_private || is_shared)
-        name_source_add(t, job->group_id, name, job->member_id);
-    if (is_shared)
-        check(sql_run(t, "INSERT OR IGNORE INTO shared_name (group_id, name) VALUES (?, ?)", job->group_id,
-                      name) == OK);
+    if (job->is_private || group_has_private_proxy(&job->group))
+        name_source_add(t, job->group_id, package_key(txn_arena(t), job->type, package), job->member_id,
+                        job->is_private);
     if (scope)
-        name_source_add(t, job->group_id, scope, job->member_id);
+        scope_source_add(t, job->group_id, scope, job->member_id, job->is_private);
 }
 
 static void file_adopt(struct txn *t, const struct adoption *job, const struct adopted_file *file)

@@ -11,20 +11,26 @@
 
 /* --- reading --- */
 
-/* A repository that still exists can give up its names by no longer being private. */
+bool member_read(struct meta_reader *r, struct arena *a, int64_t id, struct group_member *ret)
+{
+    struct sql *q = sql_query(r, "SELECT name, type, config FROM repository WHERE id = ?", id);
+    bool found = sql_row(q);
+
+    if (found)
+        *ret = group_member_of(id, sql_str(q, 0, a), sql_str(q, 1, NULL),
+                               json_in(a, json_loads(sql_str(q, 2, NULL), 0, NULL)));
+    sql_end(q);
+    return found;
+}
+
+/* A repository that still exists gives up its names with `third_party`, or with `private: false`. */
 static bool is_still_private(struct meta_reader *r, struct arena *a, const struct former_member *former)
 {
-    struct sql *q = sql_query(r, "SELECT type, config FROM repository WHERE id = ?", former->id);
-    bool is_private = true;
+    struct group_member now;
 
-    if (sql_row(q)) {
-        const json_t *config = json_in(a, json_loads(sql_str(q, 1, NULL), 0, NULL));
-        const struct group_member now =
-            group_member_of(former->id, former->name, sql_str(q, 0, NULL), config);
-        is_private = now.is_private && now.proxy == former->proxy;
-    }
-    sql_end(q);
-    return is_private;
+    if (!member_read(r, a, former->id, &now))
+        return true;
+    return now.proxy == former->proxy && (now.proxy ? !now.is_declared_public : now.is_private);
 }
 
 static void formers_add(struct meta_reader *r, struct arena *a, struct sql *rows, struct group *group)
@@ -33,7 +39,8 @@ static void formers_add(struct meta_reader *r, struct arena *a, struct sql *rows
         const struct former_member former = { .id = sql_int(rows, 0),
                                               .name = sql_str(rows, 1, a),
                                               .proxy = sql_int(rows, 2),
-                                              .group_name = sql_str(rows, 3, a) };
+                                              .newest_peer_id = sql_int(rows, 3),
+                                              .group_name = sql_str(rows, 4, a) };
         if (group_member_find(group, former.id) || group_former_find(group, former.id) ||
             !is_still_private(r, a, &former))
             continue;
@@ -43,25 +50,37 @@ static void formers_add(struct meta_reader *r, struct arena *a, struct sql *rows
     sql_end(rows);
 }
 
-#define FORMERS_OF(group)                                                                                    \
-    "SELECT f.member_id, f.name, f.is_proxy, g.name FROM repository g "                                      \
-    "CROSS JOIN former_member f ON f.group_id = g.id WHERE " group
+static void history_add(struct meta_reader *r, struct arena *a, int64_t id, struct group *group)
+{
+    group->ids = arena_grow(a, group->ids, group->id_count, sizeof *group->ids);
+    group->ids[group->id_count++] = id;
+    group->has_name_records |= sql_exists(r, "SELECT 1 FROM name_source WHERE group_id = ?", id);
+    formers_add(
+        r, a,
+        sql_query(r,
+                  "SELECT f.member_id, f.name, f.is_proxy, f.newest_peer_id, g.name FROM repository g "
+                  "CROSS JOIN former_member f ON f.group_id = g.id WHERE g.id = ?",
+                  id),
+        group);
+}
 
 void group_recall(struct meta_reader *r, struct arena *a, int64_t id, struct group *group)
 {
     group->id = id;
     group->is_adopting = sql_exists(r, "SELECT 1 FROM adoption WHERE group_id = ? AND is_upgrade", id);
-    formers_add(r, a, sql_query(r, FORMERS_OF("g.id = ?"), id), group);
-    for (unsigned i = 0; i < group->names.count; i++)
-        formers_add(r, a, sql_query(r, FORMERS_OF("g.name = ?"), group->names.list[i]), group);
+    history_add(r, a, id, group);
+    for (unsigned i = 0; i < group->names.count; i++) {
+        int64_t inner_id = sql_number(r, "SELECT id FROM repository WHERE name = ? AND type LIKE '%-group'",
+                                      group->names.list[i]);
+        if (inner_id)
+            history_add(r, a, inner_id, group);
+    }
 }
 
 bool group_has_claims(const struct group *group, const char *type)
 {
-    for (unsigned i = 0; i < group->member_count; i++)
-        if (group->members[i].proxy && group->members[i].is_private)
-            return true;
-    return group->former_count > 0 || (type_rules(type) && type_rules(type)->has_scopes);
+    return group_has_private_proxy(group) || group->has_name_records || group->former_count > 0 ||
+           (type_rules(type) && type_rules(type)->has_scopes);
 }
 
 bool member_has_names(struct meta_reader *r, const struct group_member *member)
@@ -140,13 +159,25 @@ struct group_watch group_watch_begin(struct txn *t, int64_t id)
     return watch;
 }
 
-static void leaver_note(struct txn *t, const struct group *now, int64_t id, const char *name, bool is_proxy)
+static void leaver_note(struct txn *t, const struct group *now, const struct former_member *m)
 {
-    if (!group_member_find(now, id) && !group_former_find(now, id))
-        check(sql_run(t,
-                      "INSERT OR REPLACE INTO former_member (group_id, member_id, name, is_proxy) "
-                      "VALUES (?, ?, ?, ?)",
-                      now->id, id, name, (int64_t)is_proxy) == OK);
+    if (!group_member_find(now, m->id) && !group_former_find(now, m->id))
+        check(
+            sql_run(
+                t,
+                "INSERT OR REPLACE INTO former_member (group_id, member_id, name, is_proxy, newest_peer_id) "
+                "VALUES (?, ?, ?, ?, ?)",
+                now->id, m->id, m->name, (int64_t)m->proxy, m->newest_peer_id) == OK);
+}
+
+static int64_t newest_member_id(const struct group *group)
+{
+    int64_t newest = 0;
+
+    for (unsigned i = 0; i < group->member_count; i++)
+        if (group->members[i].id > newest)
+            newest = group->members[i].id;
+    return newest;
 }
 
 /* A group with one proxy records no owners, so a second proxy could replace what the first has supplied. */
@@ -164,11 +195,12 @@ void group_watch_end(struct txn *t, const struct group_watch *watch)
         if (!group_read(t, before->id, &now, NULL))
             continue;
         for (unsigned i = 0; i < before->former_count; i++) /* Those of an inner group that has left. */
-            leaver_note(t, &now, before->formers[i].id, before->formers[i].name, before->formers[i].proxy);
+            leaver_note(t, &now, &before->formers[i]);
         for (unsigned i = 0; i < before->member_count; i++) {
             const struct group_member *m = &before->members[i];
             if (m->is_private)
-                leaver_note(t, &now, m->id, m->name, m->proxy);
+                leaver_note(t, &now,
+                            &(struct former_member){ m->id, m->name, m->proxy, newest_member_id(before) });
             if (needs_adoption(before, &now, m))
                 adoption_order(t, now.id, m->id);
         }

@@ -86,6 +86,7 @@ struct group_member group_member_of(int64_t id, const char *name, const char *ty
 
     member.is_third_party = member.proxy || json_flag_at(settings, "third_party");
     member.is_private = member.proxy ? proxy_is_private(type, settings) : !member.is_third_party;
+    member.is_declared_public = json_is_false(json_object_get(settings, "private"));
     member.is_limited = json_array_size(json_object_get(settings, "only_upstream")) > 0;
     return member;
 }
@@ -156,6 +157,7 @@ static struct group group_walk(struct txn *rows, struct arena *a, const char *ty
     patterns_add(&w, &w.group.allowed, settings->allow_upstream);
     patterns_add(&w, &w.group.only, settings->only_upstream);
     stems_add(&w, &w.group.only);
+    w.group.is_distribution = type_rules(type) && type_rules(type)->searches_stored_indexes;
     group_enter(&w, settings);
     while (json_array_size(w.waiting)) {
         size_t top = json_array_size(w.waiting) - 1;
@@ -230,6 +232,14 @@ unsigned group_proxy_count(const struct group *g)
     for (unsigned i = 0; i < g->member_count; i++)
         count += g->members[i].proxy;
     return count;
+}
+
+bool group_has_private_proxy(const struct group *g)
+{
+    for (unsigned i = 0; i < g->member_count; i++)
+        if (g->members[i].proxy && g->members[i].is_private)
+            return true;
+    return false;
 }
 
 const struct group_member *group_member_find(const struct group *g, int64_t id)

@@ -18,6 +18,7 @@
 #include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/repositories/name_records.h"
 
@@ -97,23 +98,31 @@ bool claim_has_source(const struct name_claim *claim, int64_t member_id)
     return false;
 }
 
-/* Reads the present members that have supplied `name`. Returns a former one that has, or 0. */
-static int64_t sources_read(struct claim_search *s, const char *name)
-{
-    struct sql *q = sql_query(s->reader, "SELECT member_id FROM name_source WHERE group_id = ? AND name = ?",
-                              s->group->id, name);
-    int64_t former_id = 0;
+struct suppliers {
+    int64_t holder_id; /* a present member that was private then, and has not given its names up; or 0 */
+    int64_t former_id; /* likewise a former one */
+    bool has_public_row;
+};
 
-    s->claim.source_count = 0;
+/* Adds the present members that have supplied `name` to the claim. */
+static void suppliers_read(struct claim_search *s, int64_t group_id, const char *name, struct suppliers *ret)
+{
+    struct sql *q =
+        sql_query(s->reader, "SELECT member_id, was_private FROM name_source WHERE group_id = ? AND name = ?",
+                  group_id, name);
+
     while (s->claim.source_count < CLAIM_SOURCES_MAX && sql_row(q)) {
         int64_t id = sql_int(q, 0);
-        if (group_member_find(s->group, id))
+        const struct group_member *member = group_member_find(s->group, id);
+        if (member && !claim_has_source(&s->claim, id))
             s->claim.sources[s->claim.source_count++] = id;
-        else if (group_former_find(s->group, id))
-            former_id = id;
+        if (member && (member->is_private || (sql_int(q, 1) && !member->is_declared_public)))
+            ret->holder_id = id;
+        if (group_former_find(s->group, id))
+            ret->former_id = id;
+        ret->has_public_row |= id == 0;
     }
     sql_end(q);
-    return former_id;
 }
 
 static bool former_hosted_claims(struct claim_search *s)
@@ -126,34 +135,44 @@ static bool former_hosted_claims(struct claim_search *s)
     return false;
 }
 
+/* A proxy's tags and manifests have no name in their rows. */
+static bool proxy_has_cached(const struct claim_search *s, int64_t proxy_id)
+{
+    if (type_has_images(s->type))
+        return artifact_has_folder(s->reader, proxy_id, s->package);
+    return repository_holds_name(s->reader, s->arena, proxy_id, s->type, s->package);
+}
+
 /* Until the adoption has made the records, the proxies' caches show who has supplied the name. Before that,
  * nodes of 0.8.0 may be running, which merge all proxies, and no operator can set `private`. */
 static bool caches_share(struct claim_search *s)
 {
-    const struct group_member *first = NULL;
+    bool is_first = true;
 
     if (!meta_op_available(s->reader, "owner.adopt"))
         return claim_set(s, CLAIM_OPEN, 0);
     for (unsigned i = 0; i < s->group->member_count; i++) {
         const struct group_member *m = &s->group->members[i];
-        if (!m->proxy || !repository_holds_name(s->reader, s->arena, m->id, s->type, s->package))
+        if (!m->proxy)
             continue;
-        if (first)
+        if (!is_first && proxy_has_cached(s, m->id))
             return claim_set(s, CLAIM_OPEN, 0);
-        first = m;
+        is_first = false;
     }
     return false;
 }
 
-/* A proxy that is no longer private gives up its names. */
+/* An inner group's records count if the group has none of its own. */
 static bool proxy_claims(struct claim_search *s)
 {
-    int64_t former_id = sources_read(s, package_key(s->arena, s->type, s->package));
+    const char *name = package_key(s->arena, s->type, s->package);
+    struct suppliers found = { 0 };
 
-    for (unsigned i = 0; i < s->claim.source_count; i++)
-        if (group_member_find(s->group, s->claim.sources[i])->is_private)
-            return claim_set(s, s->claim.source_count > 1 ? CLAIM_SHARED : CLAIM_PROXY, s->claim.sources[i]);
-    return former_id && claim_set(s, CLAIM_FORMER_PROXY, former_id);
+    for (unsigned i = 0; i < s->group->id_count && !found.holder_id && !found.former_id; i++)
+        suppliers_read(s, s->group->ids[i], name, &found);
+    if (found.holder_id)
+        return claim_set(s, s->claim.source_count > 1 ? CLAIM_SHARED : CLAIM_PROXY, found.holder_id);
+    return found.former_id && claim_set(s, CLAIM_FORMER_PROXY, found.former_id);
 }
 
 /* A hosted repository keeps its scopes among its retired names. */
@@ -176,8 +195,14 @@ static bool scope_claims(struct claim_search *s)
 
     if (!scope || s->group->is_adopting)
         return false;
-    (void)sources_read(s, scope);
-    int64_t publisher_id = scope_publisher(s, scope);
+    struct claim_search of_scope = *s;
+    struct suppliers found = { 0 };
+    for (unsigned i = 0; i < s->group->id_count; i++)
+        suppliers_read(&of_scope, s->group->ids[i], scope, &found);
+    s->claim.is_scope_public = found.has_public_row;
+    int64_t publisher_id = found.has_public_row ? 0 : scope_publisher(s, scope);
+    if (publisher_id)
+        s->claim = of_scope.claim;
     return publisher_id && claim_set(s, CLAIM_SCOPE, publisher_id);
 }
 
@@ -199,33 +224,60 @@ bool claim_is_per_suite(const struct name_claim *claim, const char *type)
            type_rules(type)->searches_stored_indexes;
 }
 
+/* Its only_upstream matches, so an operator has said that the name comes from there. */
+static bool is_named(const struct group_member *member)
+{
+    return member->is_private && member->is_limited;
+}
+
+/* A distribution's updates can come from another private upstream than its release. */
+bool claimant_displaces(const struct group_member *claimant, const struct group_member *later,
+                        bool is_distribution)
+{
+    if (!later->proxy)
+        return false;
+    return is_named(claimant) ||
+           !(later->standing == STANDING_INCUMBENT || (is_distribution && later->is_private));
+}
+
+static enum name_standing rival_standing(const struct name_claim *claim, const struct group *group,
+                                         const struct group_member *member)
+{
+    const struct group_member *holder = group_member_find(group, claim->holder_id);
+
+    if (is_named(member) && !is_named(holder))
+        return STANDING_CLAIMANT;
+    return claimant_displaces(holder, member, group->is_distribution) ? STANDING_STAND_IN : STANDING_ORDINARY;
+}
+
+static bool is_successor(const struct name_claim *claim, const struct group *group,
+                         const struct group_member *member)
+{
+    return member->is_private && member->id > group_former_find(group, claim->holder_id)->newest_peer_id;
+}
+
 enum name_standing claim_standing(const struct name_claim *claim, const struct group *group,
                                   const struct group_member *member)
 {
     enum name_standing as_usual = member->is_private ? STANDING_CLAIMANT : STANDING_ORDINARY;
     bool has_supplied = claim_has_source(claim, member->id);
-    /* Its only_upstream matches, so an operator has said that the name comes from there. */
-    bool is_named = member->is_private && member->is_limited;
 
     if (!member->proxy)
         return member->is_third_party && claim->kind == CLAIM_FORMER_HOSTED ? STANDING_EXCLUDED
                                                                             : STANDING_ORDINARY;
     switch (claim->kind) {
     case CLAIM_OPEN: return STANDING_ORDINARY;
-    case CLAIM_NONE_YET: return as_usual;
-    case CLAIM_PROXY:
-        if (has_supplied || (is_named && !group_member_find(group, claim->holder_id)->is_limited))
-            return STANDING_CLAIMANT;
-        return STANDING_STAND_IN;
-    case CLAIM_SHARED:
+    case CLAIM_NONE_YET: return has_supplied ? STANDING_INCUMBENT : as_usual;
+    case CLAIM_PROXY: return has_supplied ? STANDING_CLAIMANT : rival_standing(claim, group, member);
+    case CLAIM_SHARED: return has_supplied ? STANDING_ORDINARY : rival_standing(claim, group, member);
+    case CLAIM_SCOPE: return has_supplied || is_named(member) ? as_usual : STANDING_EXCLUDED;
+    case CLAIM_FORMER_PROXY:
         if (has_supplied)
-            return STANDING_ORDINARY;
-        return is_named ? STANDING_CLAIMANT : STANDING_STAND_IN;
-    case CLAIM_SCOPE: return has_supplied || is_named ? as_usual : STANDING_EXCLUDED;
-    case CLAIM_FORMER_PROXY: return has_supplied || member->is_private ? as_usual : STANDING_EXCLUDED;
+            return STANDING_INCUMBENT;
+        return is_named(member) || is_successor(claim, group, member) ? STANDING_CLAIMANT : STANDING_EXCLUDED;
     case CLAIM_FORMER_HOSTED: break;
     }
-    return is_named ? STANDING_CLAIMANT : STANDING_EXCLUDED;
+    return is_named(member) ? STANDING_CLAIMANT : STANDING_EXCLUDED;
 }
 
 /* --- reading the records --- */
@@ -245,8 +297,9 @@ static void names_each(struct sql *q, name_cb *each, void *arg)
 
 void claimed_names_each(struct meta_reader *r, const struct group *group, name_cb *each, void *arg)
 {
-    names_each(sql_query(r, "SELECT DISTINCT name FROM name_source WHERE group_id = ?", group->id), each,
-               arg);
+    for (unsigned i = 0; i < group->id_count; i++)
+        names_each(sql_query(r, "SELECT DISTINCT name FROM name_source WHERE group_id = ?", group->ids[i]),
+                   each, arg);
     for (unsigned i = 0; i < group->former_count; i++) {
         int64_t id = group->formers[i].id;
         if (group->formers[i].proxy)
@@ -279,10 +332,27 @@ unsigned shared_names_list(struct meta_reader *r, struct arena *a, const struct 
 
 /* --- writing them --- */
 
-void name_source_add(struct txn *t, int64_t group_id, const char *name, int64_t member_id)
+static void source_add(struct txn *t, int64_t group_id, const char *name, int64_t member_id, bool is_private)
 {
-    check(sql_run(t, "INSERT OR IGNORE INTO name_source (group_id, name, member_id) VALUES (?, ?, ?)",
-                  group_id, name, member_id) == OK);
+    check(
+        sql_run(
+            t,
+            "INSERT OR IGNORE INTO name_source (group_id, name, member_id, was_private) VALUES (?, ?, ?, ?)",
+            group_id, name, member_id, (int64_t)is_private) == OK);
+}
+
+void name_source_add(struct txn *t, int64_t group_id, const char *name, int64_t member_id, bool is_private)
+{
+    source_add(t, group_id, name, member_id, is_private);
+    check(sql_run(t,
+                  "INSERT OR IGNORE INTO shared_name (group_id, name) SELECT group_id, name FROM name_source "
+                  "WHERE group_id = ? AND name = ? GROUP BY name HAVING count(*) > 1",
+                  group_id, name) == OK);
+}
+
+void scope_source_add(struct txn *t, int64_t group_id, const char *scope, int64_t member_id, bool is_private)
+{
+    source_add(t, group_id, scope, is_private ? member_id : 0, is_private);
 }
 
 static void name_forget(struct txn *t, int64_t group_id, const char *name)
@@ -291,21 +361,32 @@ static void name_forget(struct txn *t, int64_t group_id, const char *name)
     check(sql_run(t, "DELETE FROM shared_name WHERE group_id = ? AND name = ?", group_id, name) == OK);
 }
 
-/* A scope can have several sources. A package has one, which replaces all earlier ones. */
+/* It replaces an earlier private source. It shares the name with an incumbent, unless it is named. */
+static void claimant_record(struct txn *t, int64_t group_id, const char *name,
+                            const struct group_member *claimant)
+{
+    if (is_named(claimant))
+        name_forget(t, group_id, name);
+    check(sql_run(t, "DELETE FROM name_source WHERE group_id = ? AND name = ? AND was_private", group_id,
+                  name) == OK);
+    name_source_add(t, group_id, name, claimant->id, true);
+}
+
 enum err op_name_record(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     int64_t group_id = arg_int(args, "repo_id", 0), member_id = arg_int(args, "member_id", 0);
     const char *name = arg_text(args, "name");
+    struct group_member member;
 
     if (!name)
         return fail(why, ERR_BAD_REQUEST, "name.record: bad arguments");
-    if (sql_number(t, "SELECT count(*) FROM repository WHERE id IN (?, ?)", group_id, member_id) != 2)
+    if (!sql_exists(t, "SELECT 1 FROM repository WHERE id = ?", group_id) ||
+        (member_id && !member_read(txn_reader(t), txn_arena(t), member_id, &member)))
         return fail(why, ERR_NOT_FOUND, "the group or its member was deleted");
-    if (name_source_exists(txn_reader(t), group_id, name, member_id))
-        return OK;
-    if (!text_has_suffix(name, "/*"))
-        name_forget(t, group_id, name);
-    name_source_add(t, group_id, name, member_id);
+    if (text_has_suffix(name, "/*"))
+        scope_source_add(t, group_id, name, member_id, member_id != 0);
+    else if (member_id && !name_source_exists(txn_reader(t), group_id, name, member_id))
+        claimant_record(t, group_id, name, &member);
     return OK;
 }
 
@@ -327,6 +408,15 @@ bool name_sources_forget_matching(struct txn *t, int64_t group_id, const char *p
     }
     sql_end(q);
     return more;
+}
+
+void name_source_forget_sole(struct txn *t, int64_t group_id, const char *name)
+{
+    check(sql_run(t,
+                  "DELETE FROM name_source AS s WHERE group_id = ?1 AND name = ?2 AND was_private "
+                  "AND NOT EXISTS (SELECT 1 FROM shared_name WHERE group_id = ?1 AND name = ?2) "
+                  "AND NOT EXISTS (SELECT 1 FROM former_member WHERE member_id = s.member_id)",
+                  group_id, name) == OK);
 }
 
 #define DELETE_FIRST(column)                                                                                 \

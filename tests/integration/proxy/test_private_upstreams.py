@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Which proxies are private, what a group remembers about names and scopes, and how ordinary groups go on
 working. conformance/test_private_names.py has the rule itself, for every format."""
+
 import contextlib
 import hashlib
 import json
@@ -27,8 +28,9 @@ def upstreams():
 
 
 def proxy(bench, kind, up, credentials=None, cache=None, **keys):
-    return bench.repository(f"{kind}-proxy", remotes=[{"url": up.url, **(credentials or {})}],
-                            cache=cache or FRESH, **keys)
+    return bench.repository(
+        f"{kind}-proxy", remotes=[{"url": up.url, **(credentials or {})}], cache=cache or FRESH, **keys
+    )
 
 
 def settle(bench, repo):
@@ -68,7 +70,9 @@ def offer_jar(up, artifact, version, content):
     listing = f"com/corp/{artifact}/maven-metadata.xml"
     versions = re.findall(r"<version>.*?</version>", up.files.get(listing, b"").decode())
     versions = "".join([*versions, f"<version>{version}</version>"])
-    up.files[listing] = f"<metadata><versioning><versions>{versions}</versions></versioning></metadata>".encode()
+    up.files[listing] = (
+        f"<metadata><versioning><versions>{versions}</versions></versioning></metadata>".encode()
+    )
     up.files[jar_path(artifact, version)] = data = tgz(artifact, "1.0.0", description=content)
     return data
 
@@ -84,9 +88,17 @@ def run_command_in(bench, text, which=-1):
 # --- which proxies are private ---
 
 
-@pytest.mark.parametrize("credentials, keys, is_private", [
-    (PASSWORD, {}, True), ({"token": "secret"}, {}, True), ({}, {"only_upstream": ["lib"]}, True),
-    ({}, {"private": True}, True), (PASSWORD, {"private": False}, False), ({}, {}, False)])
+@pytest.mark.parametrize(
+    "credentials, keys, is_private",
+    [
+        (PASSWORD, {}, True),
+        ({"token": "secret"}, {}, True),
+        ({}, {"only_upstream": ["lib"]}, True),
+        ({}, {"private": True}, True),
+        (PASSWORD, {"private": False}, False),
+        ({}, {}, False),
+    ],
+)
 def test_a_private_proxy_owns_its_names_wherever_it_is_listed(bench, ups, credentials, keys, is_private):
     public, private = ups
     offer_npm(private, "lib", "1.0.0", "ours")
@@ -102,7 +114,9 @@ def test_a_private_proxy_owns_its_names_wherever_it_is_listed(bench, ups, creden
 
 def test_a_login_to_a_built_in_preset_is_not_private(bench):
     """The proxy is offline, so nothing connects to the preset's address."""
-    hub = next(preset for preset in bench.admin.must("GET", "/presets")["built_in"] if preset["name"] == "docker-hub")
+    hub = next(
+        preset for preset in bench.admin.must("GET", "/presets")["built_in"] if preset["name"] == "docker-hub"
+    )
     members = []
     for url in bench.up.url, hub["url"], hub["url"] + ".example":
         members.append(f"r-{uuid.uuid4().hex[:8]}")
@@ -133,7 +147,10 @@ def test_a_mirror_with_a_password_does_not_take_over_a_private_name(bench, ups):
     settle(bench, group)
     bench.configure(members[1], only_upstream=["served", "named"])
     assert [npm_versions(bench, group, name) for name in ("served", "named", "public")] == [
-        ["1.0.0"], ["1.0.0"], ["1.9.0"]]
+        ["1.0.0"],
+        ["1.0.0"],
+        ["1.9.0"],
+    ]
 
 
 def test_an_empty_list_claims_no_name(bench, ups):
@@ -142,7 +159,9 @@ def test_an_empty_list_claims_no_name(bench, ups):
     private.headers["six/"] = {"Content-Type": "application/vnd.pypi.simple.v1+json"}
     public.files["six/"] = b'<html><body><a href="six-1.0.tar.gz">six-1.0.tar.gz</a></body></html>'
     public.headers["six/"] = {"Content-Type": "text/html"}
-    group = bench.repository("pypi-group", members=[proxy(bench, "pypi", private, PASSWORD), proxy(bench, "pypi", public)])
+    group = bench.repository(
+        "pypi-group", members=[proxy(bench, "pypi", private, PASSWORD), proxy(bench, "pypi", public)]
+    )
     for _ in range(2):
         assert b"six-1.0" in bench.admin.get(f"/{group}/simple/six/").body
         settle(bench, group)
@@ -151,8 +170,12 @@ def test_an_empty_list_claims_no_name(bench, ups):
 def test_the_plugins_of_a_group_id_come_from_all_members(bench, ups):
     for up, prefix in zip(ups, ("ours", "theirs")):
         plugin = f"<plugin><prefix>{prefix}</prefix><artifactId>{prefix}</artifactId></plugin>"
-        up.files["org/demo/plugins/maven-metadata.xml"] = f"<metadata><plugins>{plugin}</plugins></metadata>".encode()
-    group = bench.repository("maven-group", members=[proxy(bench, "maven", ups[0], PASSWORD), proxy(bench, "maven", ups[1])])
+        up.files["org/demo/plugins/maven-metadata.xml"] = (
+            f"<metadata><plugins>{plugin}</plugins></metadata>".encode()
+        )
+    group = bench.repository(
+        "maven-group", members=[proxy(bench, "maven", ups[0], PASSWORD), proxy(bench, "maven", ups[1])]
+    )
     for _ in range(2):
         assert bench.admin.get(f"/{group}/org/demo/plugins/maven-metadata.xml").body.count(b"<prefix>") == 2
         settle(bench, group)
@@ -169,13 +192,21 @@ def test_others_stand_in_only_with_the_same_bytes_or_for_names_that_are_known_to
         offer_npm(up, "lib", "1.1.0", other_build)
         offer_npm(up, "never-asked", "1.0.0", other_build)
     offer_npm(public, "left-pad", "1.0.0", "theirs")
-    members = [proxy(bench, "npm", private, PASSWORD, cache={"metadata": {"ttl": "0s"}}), proxy(bench, "npm", public)]
+    members = [
+        proxy(bench, "npm", private, PASSWORD, cache={"metadata": {"ttl": "0s"}}),
+        proxy(bench, "npm", public),
+    ]
     group = bench.repository("npm-group", members=members, **keys)
-    assert [npm_versions(bench, group, name) for name in ("lib", "left-pad")] == [["1.0.0", "1.1.0"], ["1.0.0"]]
+    assert [npm_versions(bench, group, name) for name in ("lib", "left-pad")] == [
+        ["1.0.0", "1.1.0"],
+        ["1.0.0"],
+    ]
     settle(bench, members[0])
     private.every = private.status(409)
-    assert [install(bench, group, *release).status for release in (
-        ("lib", "1.0.0"), ("lib", "1.1.0"), ("left-pad", "1.0.0"), ("never-asked", "1.0.0"))] == [200, 502, 200, 502]
+    assert [
+        install(bench, group, *release).status
+        for release in (("lib", "1.0.0"), ("lib", "1.1.0"), ("left-pad", "1.0.0"), ("never-asked", "1.0.0"))
+    ] == [200, 502, 200, 502]
     assert npm_versions(bench, group, "never-asked") == 502
 
 
@@ -184,12 +215,17 @@ def test_a_missing_list_of_versions_does_not_make_a_name_public(bench, ups):
     for version in "1.0", "1.1":
         offer_jar(public, "junit", version, "public")
     offer_jar(public, "lib", "1.0", "theirs")
-    group = bench.repository("maven-group", members=[proxy(bench, "maven", private, PASSWORD), proxy(bench, "maven", public)])
+    group = bench.repository(
+        "maven-group", members=[proxy(bench, "maven", private, PASSWORD), proxy(bench, "maven", public)]
+    )
     assert get_jar(bench, group, "junit", "1.0").status == 200
     settle(bench, group)
     for path in jar_path("lib", "1.0"), jar_path("junit", "1.1"):
         private.faults[path] = private.faults[path + ".sha1"] = private.status(409)
-    assert [get_jar(bench, group, *release).status for release in (("lib", "1.0"), ("junit", "1.1"))] == [502, 200]
+    assert [get_jar(bench, group, *release).status for release in (("lib", "1.0"), ("junit", "1.1"))] == [
+        502,
+        200,
+    ]
 
 
 def test_public_proxies_cover_for_each_other(bench, ups):
@@ -227,7 +263,12 @@ def test_a_scope_that_the_group_has_served_stays_open(bench):
     assert install(bench, group, "@types/node", "1.9.0").status == 200
     settle(bench, group)
     publish(bench.admin, "@types/foo", "1.0.0", hosted)
-    assert [npm_versions(bench, group, name) for name in ("@types/react", "@types/foo")] == [["1.9.0"], ["1.0.0"]]
+    bench.configure(group, members=[hosted, proxy(bench, "npm", bench.up)])
+    for url in group, bench.repository("npm-group", members=[group]):
+        assert [npm_versions(bench, url, name) for name in ("@types/react", "@types/foo")] == [
+            ["1.9.0"],
+            ["1.0.0"],
+        ]
 
 
 @pytest.mark.parametrize("way", ["import", "third party"])
@@ -241,7 +282,10 @@ def test_packages_from_elsewhere_claim_no_scope(bench, way):
     else:
         bench.configure(hosted, third_party=True)
         publish(bench.admin, "@types/foo", "1.0.0", hosted)
-    assert [npm_versions(bench, group, name) for name in ("@types/react", "@types/foo")] == [["1.9.0"], ["1.0.0"]]
+    assert [npm_versions(bench, group, name) for name in ("@types/react", "@types/foo")] == [
+        ["1.9.0"],
+        ["1.0.0"],
+    ]
 
 
 # --- members that leave ---
@@ -282,6 +326,44 @@ def test_another_private_proxy_takes_over_from_one_that_has_left(bench, ups):
     assert npm_versions(bench, group, "lib") == ["1.0.0"]
 
 
+def test_a_mirror_does_not_inherit_the_names_of_a_proxy_that_has_left(bench, ups):
+    """The outer group has never served the name itself."""
+    offer_npm(ups[0], "lib", "1.0.0", "ours")
+    offer_npm(ups[1], "lib", "1.9.0", "theirs")
+    private, mirror = (proxy(bench, "npm", up, PASSWORD) for up in ups)
+    inner = bench.repository("npm-group", members=[private, mirror])
+    outer = bench.repository("npm-group", members=[inner])
+    assert npm_versions(bench, inner, "lib") == ["1.0.0"]
+    settle(bench, inner)
+    bench.configure(inner, members=[mirror])
+    assert [npm_versions(bench, group, "lib") for group in (inner, outer)] == [404, 404]
+
+
+def test_a_proxy_keeps_its_names_when_it_loses_its_credentials(bench, ups):
+    offer_npm(ups[0], "lib", "1.0.0", "ours")
+    offer_npm(ups[1], "lib", "1.9.0", "theirs")
+    private = proxy(bench, "npm", ups[0], PASSWORD)
+    group = bench.repository("npm-group", members=[private, proxy(bench, "npm", ups[1])])
+    assert npm_versions(bench, group, "lib") == ["1.0.0"]
+    settle(bench, group)
+    bench.configure(private, remotes=[{"url": ups[0].url}])
+    assert npm_versions(bench, group, "lib") == ["1.0.0"]
+
+
+def test_a_new_private_proxy_does_not_change_a_file_that_was_served(bench, ups):
+    for up, content in zip(ups, ("first", "second")):
+        offer_npm(up, "lib", "1.0.0", content)
+    offer_npm(ups[1], "lib", "1.1.0", "second")
+    members = [proxy(bench, "npm", ups[0])]
+    group = bench.repository("npm-group", members=members)
+    served = install(bench, group, "lib", "1.0.0").body
+    settle(bench, members[0])
+    bench.configure(group, members=[*members, proxy(bench, "npm", ups[1], PASSWORD)])
+    assert npm_versions(bench, group, "lib") == ["1.1.0"]
+    settle(bench, group)
+    assert install(bench, group, "lib", "1.0.0").body == served
+
+
 # --- what was served without a record ---
 
 
@@ -305,7 +387,10 @@ def test_an_upgrade_keeps_what_groups_have_served_and_protects_the_rest(make_nod
     bench = Bench(node.start(), node.admin())
     for artifact in "both", "reviewed", "ours":
         offer_jar(vendor, artifact, "1.0.vendor", "vendor")
-    builds = {artifact: offer_jar(central, artifact, "1.0", "central") for artifact in ("both", "reviewed", "public")}
+    builds = {
+        artifact: offer_jar(central, artifact, "1.0", "central")
+        for artifact in ("both", "reviewed", "public")
+    }
     members = [proxy(bench, "maven", vendor, PASSWORD), proxy(bench, "maven", central)]
     maven = bench.repository("maven-group", members=members)
     for artifact in "both", "reviewed", "ours":
@@ -327,9 +412,15 @@ def test_an_upgrade_keeps_what_groups_have_served_and_protects_the_rest(make_nod
     assert get_jar(bench, maven, "both", "1.0").body == builds["both"]
     wait_until("the adoption", lambda: not has_rows(node, "adoption"))
     bench.configure(maven, members=members[::-1])  # as `config apply` rewrites it
-    for artifact in "both", "ours":
+    for artifact in "both", "ours", "public":
         offer_jar(central, artifact, "2.0", "central")
-    assert [get_jar(bench, maven, artifact, "2.0").status for artifact in ("both", "ours")] == [200, 404]
+    offer_jar(vendor, "public", "1.0", "vendor")
+    assert [get_jar(bench, maven, artifact, "2.0").status for artifact in ("both", "ours", "public")] == [
+        200,
+        404,
+        200,
+    ]
+    assert get_jar(bench, maven, "public", "1.0").body == builds["public"]
     assert [npm_versions(bench, npm, name) for name in ("@types/react", "@corp/util")] == [["1.9.0"], 404]
 
     def reviews():

@@ -135,9 +135,9 @@ def test_files_from_before_the_upgrade_keep_their_members(make_node, upstreams):
     replace(node, TODAY)
     group.admin = node.admin()
     wait_state(group.admin, "done")
-    assert group.supplier("-extra.xml") == "second"
-    group.wait_for_owner("second")
-    assert group.supplier(".pom") == "first"
+    group.wait_for_owner("first")
+    group.publish("first", "-extra.xml")
+    assert [group.supplier(".pom"), group.supplier("-extra.xml")] == ["first", "second"]
 
 
 def test_a_failing_member_keeps_a_version_that_has_no_record(make_node, upstreams):

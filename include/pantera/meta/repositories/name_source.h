@@ -3,7 +3,8 @@
  * first private member that has it, and stays ours when that member leaves (ADR 0042).
  * Not here: names of present hosted members, and asking a private upstream whether it has a name
  *           (src/registry/policy/ownership.c and name_search.c).
- * Ops:      name.record {repo_id, name, member_id}: the group has served the name from this proxy.
+ * Ops:      name.record {repo_id, name, member_id}: the group has served the name from this private proxy, or
+ *           the scope from a public one if member_id is 0.
  *           owner.forget {repo_id, member} gives up the names of a former member.
  *           owner.adopt {} makes records for files that were served without one. Repeat it while it changes
  *           rows.
@@ -29,9 +30,9 @@ enum claim_kind {
     CLAIM_OPEN,         /* Any proxy may supply it, so their versions are merged. */
     CLAIM_NONE_YET,     /* It belongs to the first private proxy that turns out to have it. */
     CLAIM_PROXY,        /* A private proxy has supplied it. */
-    CLAIM_SHARED,       /* Several proxies had supplied it before the upgrade to 0.9.0. */
+    CLAIM_SHARED,       /* A private proxy has it, and another had supplied it before the upgrade. */
     CLAIM_SCOPE,        /* A hosted member has published to its scope. */
-    CLAIM_FORMER_PROXY, /* Another private proxy may take it over. */
+    CLAIM_FORMER_PROXY, /* A private proxy that replaces it may take the name over. */
     CLAIM_FORMER_HOSTED,
 };
 
@@ -39,7 +40,8 @@ enum { CLAIM_SOURCES_MAX = 8 };
 
 struct name_claim { /* a plain value */
     enum claim_kind kind;
-    int64_t holder_id; /* the member that the claim comes from; 0 for the first two kinds */
+    int64_t holder_id;    /* the member that the claim comes from; 0 for the first two kinds */
+    bool is_scope_public; /* A public proxy has supplied a package of its scope. */
     unsigned source_count;
     int64_t sources[CLAIM_SOURCES_MAX]; /* the proxies that have supplied the name, or else its scope */
 };
@@ -50,6 +52,9 @@ struct name_claim name_claim_of(struct meta_reader *r, struct arena *a, const st
 bool claim_has_source(const struct name_claim *claim, int64_t member_id);
 /* True if it applies only in the suites or folders that its holder has. */
 bool claim_is_per_suite(const struct name_claim *claim, const char *type);
+/* Whether a claimant that has the name makes a stand-in of a later proxy. */
+bool claimant_displaces(const struct group_member *claimant, const struct group_member *later,
+                        bool is_distribution);
 /* The standing of a member whose own only_upstream and deny_upstream allow the name. */
 enum name_standing claim_standing(const struct name_claim *claim, const struct group *group,
                                   const struct group_member *member);
