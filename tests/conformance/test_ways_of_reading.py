@@ -359,7 +359,7 @@ def test_a_large_index_does_not_change_the_owner(make_node, versions, fits):
             upstream.files[f"{member}/{chart}"] = builds[member]
             put_proxy(admin, member, f"{upstream.url}/{member}", type="helm-proxy")
         admin.must("PUT", "/repositories/all", {"repo": {"type": "helm-group", "members": list(builds)}})
-        assert admin.get(f"/second/charts/{chart}").body == builds["second"]
+        # The second has no copy, or it would stand in whenever the first index takes two seconds to arrive.
         got = admin.repo("GET", f"/all/charts/{chart}")
         assert got.body == builds["first"] if fits else got.status == 502, got
 

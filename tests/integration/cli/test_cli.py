@@ -579,6 +579,16 @@ def test_a_terminal_is_asked_before_a_repository_goes(cli, typed, options, code)
     cli("repo", "get", "asked", code=NOT_FOUND if code == OK else OK)
 
 
+def test_a_group_gives_up_the_names_of_a_former_member_once(cli):
+    for repo in "stays", "leaves":
+        cli("repo", "create", repo, "file")
+    cli("repo", "create", "shrinking", "file-group", "--member", "stays", "--member", "leaves")
+    cli("repo", "free", "shrinking", "leaves", code=NOT_FOUND)
+    cli("repo", "edit", "shrinking", "--remove-member", "leaves")
+    assert cli.json("repo", "free", "shrinking", "leaves") == {"member": "leaves"}
+    cli("repo", "free", "shrinking", "leaves", code=NOT_FOUND)
+
+
 def test_a_freed_name_takes_other_content_and_the_original_comes_back(cli):
     cli("repo", "create", "final", "maven", "--set", "keep_deleted=1d")
     jar = "a/lib/1.0/lib-1.0.jar"
