@@ -370,8 +370,7 @@ static enum err backup_section_check(const struct http_request *req, const json_
     if (json_object_size(patch) && !may(req->principal, PERM_ADMIN))
         return fail(why, ERR_FORBIDDEN, "the section 'backup' requires api_admin_permissions:admin");
     if (period_ms > 0 && period_ms < 1000)
-        return fail_input(why, "backup.period",
-                          "'backup.period' requires a unit, like 7d; use 0 to disable it");
+        return fail_input(why, "backup.period", "'backup.period' requires a unit, like 7d, or 0");
     return OK;
 }
 

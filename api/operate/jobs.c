@@ -129,7 +129,7 @@ static json_t *base_warnings(struct http_request *req)
     struct job_row row;
 
     job_outcome(w->reader, "base", &last);
-    if (!last.warnings || !shipping_period_ms(w) || job_get(w->reader, &req->arena, last.id, &row) != OK)
+    if (!last.warnings || !shipping_is_on(w) || job_get(w->reader, &req->arena, last.id, &row) != OK)
         return json_array();
     return json_incref(json_object_get(json_in(&req->arena, json_loads(row.progress, 0, NULL)), "warnings"));
 }
@@ -142,7 +142,7 @@ void backups_continuous_get(struct http_request *req)
     char earliest[32];
 
     outbox_status(w->cluster, &now);
-    if (now.state == SHIPPING_OFF && period_ms) /* The leader has not reported yet. */
+    if (now.state == SHIPPING_OFF && shipping_is_on(w)) /* The leader has not reported yet. */
         now.state = SHIPPING_STARTING;
     json_t *problem =
         *now.problem.text ? json_text_foreign(now.problem.text, strlen(now.problem.text)) : NULL;

@@ -300,8 +300,11 @@ static void delete (struct http_request *req, int64_t repo_id, const char *name)
 {
     const struct worker *w = worker_of(req);
 
-    if (!repo_id && shipping_period_ms(w) && strcmp(shipping_storage(w), name) == 0) {
-        reply_fail_text(req, ERR_CONFLICT, "Cannot delete alias '%s': the continuous backup uses it", name);
+    if (!repo_id && shipping_is_on(w) && strcmp(shipping_storage(w), name) == 0) {
+        reply_fail_text(req, ERR_CONFLICT,
+                        "Cannot delete alias '%s': the continuous backup uses it. To move the backup, run "
+                        "`pantera settings set backup storage=NAME`",
+                        name);
         return;
     }
     advise_storage_deletion(req, repo_id, name);

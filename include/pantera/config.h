@@ -100,9 +100,11 @@ struct config {
     unsigned peer_count;
     unsigned election_ms, heartbeat_ms, lease_ms, lease_renew_ms, wait_ms;
     uint64_t proxies_quota; /* bytes of all proxies together; 0: no limit */
-    /* meta.gc */
+    /* meta.backup */
+    bool backup_automatic;
     uint64_t backup_period_ms;
-    const char *backup_storage;
+    const char *backup_storage, *backup_to;
+    /* meta.scrub and meta.gc */
     uint64_t scrub_interval_ms, scrub_bucket_bytes;
     uint64_t gc_grace_ms;           /* default 10 min: how long the object of a deleted blob stays */
     uint64_t gc_interval_ms;        /* default 30 s */

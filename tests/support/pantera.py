@@ -40,6 +40,13 @@ def binary():
     return os.environ.get("PANTERA_TEST_BINARY") or os.path.join(ROOT, "build/release/panterad")
 
 
+@functools.cache
+def backs_up_by_itself(program):
+    """False for earlier releases, which reject the variable that turns it off."""
+    with open(program, "rb") as f:
+        return b"meta.backup.automatic" in f.read()
+
+
 def inherited():
     """The variables that our program needs even in an environment that a test makes up: those of the
     sanitizers and of scripts/mutate."""
@@ -294,6 +301,8 @@ class Node:
         with open(path, "w", encoding="utf-8") as f:
             json.dump({"meta": self.config}, f, indent=1)  # JSON is YAML
         env = {k: v for k, v in os.environ.items() if not k.startswith("PANTERA_")}
+        if backs_up_by_itself(self.program or binary()):  # Most tests count objects, requests or jobs.
+            env["PANTERA_BACKUP_AUTOMATIC"] = os.environ.get("PANTERA_TEST_AUTOMATIC_BACKUP", "false")
         # Core dumps: else a container without CAP_SYS_PTRACE hides /proc/PID/fd, where Cluster looks.
         env.update({"PANTERA_USER_NAME": USER, "PANTERA_USER_PASS": PASSWORD,
                     "PANTERA_CORE_DUMPS": "true"}, **self.env)

@@ -7,7 +7,10 @@
 
 #include "pantera/worker.h"
 
-int64_t shipping_period_ms(const struct worker *w);   /* The period is 0 while it is turned off. */
+/* True if there is a period, and by default as soon as the cluster has something to lose. */
+bool shipping_is_on(const struct worker *w);
+/* How far back a restore can go. With 0, only the newest state is whole, and no object is kept for it. */
+int64_t shipping_period_ms(const struct worker *w);
 const char *shipping_storage(const struct worker *w); /* The name is valid until the next setting_now. */
 /* False if the log is off or goes elsewhere, and while changes wait because the shipper fails or hangs.
  * `reached_before` is the previous answer, which may be that of another process. */

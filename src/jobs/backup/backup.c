@@ -147,6 +147,7 @@ static enum err note_place_in_line(struct backup *b, struct meta_reader *frozen,
                                   (json_int_t)h.index, "batch_id", (json_int_t)h.batch_id, "chain",
                                   (json_int_t)h.chain));
     json_object_set_new(b->manifest, "sync_flag", json_true());
+    json_object_set_new(b->manifest, "automatic", json_boolean(b->job->worker.config->backup_automatic));
     return OK;
 }
 

@@ -357,7 +357,7 @@ static void continuous_backup_warn(struct restore *r)
 {
     const struct worker restored = { .reader = r->metadata, .config = r->job->worker.config };
 
-    if (!shipping_period_ms(&restored))
+    if (!shipping_is_on(&restored))
         job_warn(r->job, "the continuous backup is off on this cluster; to continue it, set "
                          "meta.backup.period, or run `pantera settings set backup period=7d`");
 }

@@ -186,7 +186,7 @@ static enum err verify(struct job *j, struct blob_store *s, struct backup_entry 
 
 static bool ships_to(struct job *j, const char *storage)
 {
-    return shipping_period_ms(&j->worker) && strcmp(shipping_storage(&j->worker), storage) == 0;
+    return shipping_is_on(&j->worker) && strcmp(shipping_storage(&j->worker), storage) == 0;
 }
 
 /* After damage, a new base makes the newest state restorable again. */

@@ -17,12 +17,19 @@ bool base_is_before(const struct backup_entry *a, const struct backup_entry *b)
     return a->line != b->line ? a->line < b->line : a->history.index < b->history.index;
 }
 
+int64_t log_span_ms(const struct worker *w)
+{
+    int64_t period_ms = shipping_period_ms(w);
+
+    return period_ms ? period_ms : BASE_EVERY_MS_MAX;
+}
+
 /* The settled time bounds a clock that has jumped ahead. It moves in steps, so it is always a little late. */
 int64_t period_begin_ms(const struct worker *w)
 {
     int64_t now_ms = clock_wall_ms(), bound_ms = time_settled(w->reader) + 2 * (int64_t)TIME_SETTLE_MS;
 
-    return (now_ms < bound_ms ? now_ms : bound_ms) - shipping_period_ms(w);
+    return (now_ms < bound_ms ? now_ms : bound_ms) - log_span_ms(w);
 }
 
 enum err base_order(struct job *j, const char *storage, struct why *why)
@@ -77,7 +84,7 @@ enum err bases_prune(struct job *j, struct blob_store *s, const char *storage, s
 {
     struct catalog catalog;
 
-    if (deletions_held(j->worker.reader) || !shipping_period_ms(&j->worker))
+    if (deletions_held(j->worker.reader) || !shipping_is_on(&j->worker))
         return OK;
     enum err e = catalog_load_bases(j, s, &catalog, why);
     const struct backup_entry *needed = e ? NULL : oldest_needed(&catalog, period_begin_ms(&j->worker));

@@ -111,8 +111,10 @@ enum err walk_line(struct walk *w, struct why *why);
 
 /* --- base.c --- */
 bool base_is_before(const struct backup_entry *a, const struct backup_entry *b);
-/* Restores may go back to this time, so the bases, pieces and objects for it and all later times must
- * stay. */
+/* The log reaches back this far: for the period, or else for a day, so that a damaged base has a spare. */
+int64_t log_span_ms(const struct worker *w);
+/* Restores may go back to this time, so the bases and pieces for it and all later times must stay. With a
+ * period, so must the objects. */
 int64_t period_begin_ms(const struct worker *w);
 /* Starts the job `base`, unless it runs already. */
 enum err base_order(struct job *j, const char *storage, struct why *why);

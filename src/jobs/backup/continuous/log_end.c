@@ -99,10 +99,11 @@ enum err log_end_review(const struct walk *w, const char *path, struct log_end *
     const json_t *setting = json_in(&w->job->arena, setting_get(state, "backup"));
     const json_t *period = json_object_get(setting, "period");
     const char *storage = json_string_at(setting, "storage");
+    bool needs_period = !json_flag_at(w->base->manifest, "automatic");
     enum err e = OK;
 
     *ret = (struct log_end){ .reason = NULL };
-    if (json_is_integer(period) && json_integer_value(period) == 0) {
+    if (needs_period && json_is_integer(period) && json_integer_value(period) == 0) {
         ret->reason = "the continuous backup was turned off";
     } else if (is_another_storage(w, storage)) {
         ret->reason = arena_printf(&w->job->arena, "the continuous backup moved to storage '%.60s'", storage);

@@ -76,7 +76,7 @@ static bool goes_on(const struct shipper *s, bool is_on)
 {
     const struct worker *w = &s->job->worker;
 
-    return !stopping && cluster_is_leader(w->cluster) && (shipping_period_ms(w) > 0) == is_on &&
+    return !stopping && cluster_is_leader(w->cluster) && shipping_is_on(w) == is_on &&
            strcmp(shipping_storage(w), s->storage) == 0;
 }
 
@@ -272,7 +272,7 @@ static bool base_is_due(const struct shipper *s)
 
     if (!s->base.index || !s->base_has_flag || age_ms > BASE_EVERY_MS_MAX)
         return true;
-    return age_ms > shipping_period_ms(&s->job->worker) && s->changed_index > s->base.index;
+    return age_ms > log_span_ms(&s->job->worker) && s->changed_index > s->base.index;
 }
 
 static bool base_job_runs(const struct shipper *s)
@@ -440,12 +440,16 @@ static int64_t restorable_until_ms(const struct shipper *s)
     return GC_KEEP_ALL;
 }
 
-/* The newest state in the storage needs the objects that later entries have freed, however old it is. */
+/* The newest state in the storage needs the objects that later entries have freed, however old it is. Without
+ * a period, nobody has agreed to that use of space, or to a later purge: only the grace period protects them. */
 static void collector_tell(const struct shipper *s)
 {
     int64_t begin_ms = period_begin_ms(&s->job->worker), until_ms = restorable_until_ms(s);
 
-    registry_gc_keep_since(until_ms < begin_ms ? until_ms : begin_ms);
+    if (shipping_period_ms(&s->job->worker))
+        registry_gc_keep_since(until_ms < begin_ms ? until_ms : begin_ms);
+    else
+        registry_gc_keep_since(GC_KEEP_NOTHING);
 }
 
 static void report(const struct shipper *s, enum err e, const struct why *why)
@@ -456,14 +460,14 @@ static void report(const struct shipper *s, enum err e, const struct why *why)
 
     outbox_status(w->cluster, &last);
     now.index = s->has_line ? s->shipped.index : last.index;
-    if (period_ms && (!s->has_line || !s->base.index))
+    if (shipping_is_on(w) && (!s->has_line || !s->base.index))
         now.unsafe_since_ms = last.unsafe_since_ms ? last.unsafe_since_ms : clock_wall_ms();
-    if (s->oldest_base_ms)
+    if (s->oldest_base_ms && period_ms)
         now.earliest_ms = s->oldest_base_ms > begin_ms ? s->oldest_base_ms : begin_ms;
-    if (e == ERR_NO_SPACE)
+    if (e == ERR_NO_SPACE && period_ms)
         fail(&now.problem, e,
              "the storage is full. Deleted files use space until the backup period ends, so shorten the "
-             "period, or turn off the backup with `pantera settings set backup period=0`: %s",
+             "period, or end it with `pantera settings set backup period=0`: %s",
              why_text(why, e));
     else if (e)
         fail(&now.problem, e, "%s", why_text(why, e));
@@ -545,7 +549,7 @@ enum err job_ship(struct job *j, struct why *why)
 {
     struct shipper s = { .job = j, .storage = arena_strdup(&j->arena, shipping_storage(&j->worker)) };
 
-    if (shipping_period_ms(&j->worker))
+    if (shipping_is_on(&j->worker))
         ship_while_leading(&s, why);
     else
         warn_while_foreign(&s, why);
@@ -556,14 +560,14 @@ enum err job_ship(struct job *j, struct why *why)
 bool shipping_tick(struct worker *w, bool runs)
 {
     static bool has_looked;
-    bool is_on = shipping_period_ms(w) > 0;
+    bool is_on = shipping_is_on(w);
     struct shipping_report now = { .state = SHIPPING_OFF }, last;
     struct why used;
 
     outbox_want(w->cluster, is_on || runs); /* An ending shipper still needs its last entries. */
     if (runs)
         return false;
-    registry_gc_keep_since(is_on ? GC_KEEP_ALL : GC_KEEP_NOTHING);
+    registry_gc_keep_since(shipping_period_ms(w) ? GC_KEEP_ALL : GC_KEEP_NOTHING);
     if (stopping || !cluster_is_leader(w->cluster))
         return false;
     if (is_on)
