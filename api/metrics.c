@@ -29,6 +29,7 @@
 #include "pantera/http/tls.h"
 #include "pantera/base/json.h"
 #include "pantera/base/metrics.h"
+#include "pantera/jobs/backup_plan.h"
 #include "pantera/meta/advisories/advisory.h"
 #include "pantera/meta/advisories/match.h"
 #include "pantera/meta/artifacts/blob.h"
@@ -36,6 +37,7 @@
 #include "pantera/meta/backup.h"
 #include "pantera/meta/downloads/record.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/shipping.h"
 #include "pantera/sandbox.h"
 #include "pantera/upstream.h"
 
@@ -260,11 +262,16 @@ static void job_metrics(struct scrape *s, struct meta_reader *r)
     metric_set(s, METRIC_STORAGES_DISPUTED, storages_disputed(r), NULL);
 }
 
-static void shipping_metrics(struct scrape *s, struct cluster *c)
+static void backup_metrics(struct scrape *s, const struct worker *w)
 {
     struct shipping_report now;
+    struct arena a;
 
-    outbox_status(c, &now);
+    arena_init(&a);
+    metric_set(s, METRIC_BACKUP_GOOD, strcmp(backup_safety_get(w, &a).state, "good") == 0, NULL);
+    arena_release(&a);
+    metric_set(s, METRIC_BACKUP_PERIOD_SECONDS, shipping_period_ms(w) / 1000, NULL);
+    outbox_status(w->cluster, &now);
     metric_set(s, METRIC_BACKUP_LAG_SECONDS, shipping_lag_seconds(&now), NULL);
     for (enum shipping_state state = 0; state < SHIPPING_STATES; state++)
         metric_set(s, METRIC_BACKUP_STATE, state == now.state, LABELS(shipping_state_name(state)));
@@ -304,7 +311,7 @@ static void metrics_collect(struct scrape *s, struct worker *w)
     job_metrics(s, w->reader);
     periodic_metrics(s, w->reader);
     fleet_metrics(s, w->reader);
-    shipping_metrics(s, w->cluster);
+    backup_metrics(s, w);
     advisory_metrics(s, w->reader);
     trust_metrics(s);
     webhooks_metrics(s, w->reader);

@@ -12,6 +12,7 @@
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/base/url.h"
+#include "pantera/jobs/backup_plan.h"
 #include "pantera/meta/advisories/advisory.h"
 #include "pantera/meta/downloads/record.h"
 #include "pantera/meta/policy/cooldown.h"

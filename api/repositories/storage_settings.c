@@ -11,6 +11,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/blob.h"
+#include "pantera/jobs/backup_plan.h"
 #include "pantera/meta/config_object.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/storage_key.h"
@@ -21,7 +22,8 @@ static struct {
     bool is_due; /* false while an attempt runs, and after the last one */
     uint64_t due_ms, pause_ms;
     struct worker *worker;
-    json_t *change; /* the arguments of alias.put; NULL: the key is in use already */
+    json_t *change;   /* the arguments of alias.put; NULL: the key is in use already */
+    json_t *replaced; /* the credentials in use */
     struct proposal proposal;
     struct storage_trial trial;
     char fingerprint[KEY_FINGERPRINT_SIZE];
@@ -40,7 +42,8 @@ static const char *new_key_id(void)
 static void attempt_end(void)
 {
     json_decref(rotation.change);
-    rotation.change = NULL;
+    json_decref(rotation.replaced);
+    rotation.change = rotation.replaced = NULL;
 }
 
 static void attempt_fail(const char *reason)
@@ -63,6 +66,34 @@ static void propose(const char *op, json_t *args, void (*done)(struct proposal *
     cluster_propose(rotation.worker->cluster, &rotation.proposal);
 }
 
+static void on_backups_saved(struct proposal *p)
+{
+    json_decref(p->result);
+    if (p->err != OK)
+        log_warn("storage", "the location of the backups keeps the previous access key: %s",
+                 why_text(&p->why, p->err));
+}
+
+/* `pantera backup setup` gives the location of the backups the same key, which is about to be revoked. */
+static void backups_follow(struct worker *w)
+{
+    struct arena a;
+
+    arena_init(&a);
+    const char *name = backup_plan_get(w->reader, &a).storage;
+    json_t *config =
+        name ? json_in(&a, alias_config_open(w->reader, cluster_seal_key(w->cluster), name)) : NULL;
+    if (json_equal(json_object_get(config, "credentials"), rotation.replaced)) {
+        json_object_set_new(config, "credentials",
+                            json_deep_copy(json_object_get(w->config->storage, "credentials")));
+        propose("alias.put",
+                json_pack("{s:s, s:o, s:o}", "name", name, "config", json_deep_copy(config), "_audit",
+                          json_deep_copy(json_object_get(rotation.change, "_audit"))),
+                on_backups_saved);
+    }
+    arena_release(&a);
+}
+
 static void on_saved(struct proposal *p)
 {
     json_decref(p->result);
@@ -71,6 +102,8 @@ static void on_saved(struct proposal *p)
         return;
     }
     log_info("storage", "the storage 'default' now uses the access key '%s' from meta.storage", new_key_id());
+    if (rotation.worker)
+        backups_follow(rotation.worker);
     attempt_end();
 }
 
@@ -127,6 +160,7 @@ void storage_settings_tick(struct worker *w)
     rotation.is_due = false;
     if (tag && config && blob_same_location(config, w->config->storage)) {
         if (!json_equal(json_object_get(config, "credentials"), credentials)) {
+            rotation.replaced = json_incref(json_object_get(config, "credentials"));
             json_object_set(config, "credentials", credentials);
             rotation.change = change_new(w, config, tag);
         }

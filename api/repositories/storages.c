@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Storage aliases, global ones and those of one repository. Responses show secrets
  * masked; a client that sends a masked value back keeps the stored secret. */
-#include "pantera/jobs/backups.h"
 #include "pantera/meta/repositories/alias.h"
 
 #include <string.h>
@@ -18,6 +17,7 @@
 #include "pantera/base/text.h"
 #include "pantera/blob.h"
 #include "pantera/http/tether.h"
+#include "pantera/jobs/backup_plan.h"
 #include "pantera/meta/repositories/store_objects.h"
 #include "pantera/meta/repositories/shortage.h"
 #include "pantera/meta/repositories/store_usage.h"
@@ -304,6 +304,14 @@ static void delete (struct http_request *req, int64_t repo_id, const char *name)
         reply_fail_text(req, ERR_CONFLICT,
                         "Cannot delete alias '%s': the continuous backup uses it. To move the backup, run "
                         "`pantera settings set backup storage=NAME`",
+                        name);
+        return;
+    }
+    const char *of_schedule = backup_plan_get(w->reader, &req->arena).storage;
+    if (!repo_id && of_schedule && strcmp(of_schedule, name) == 0) {
+        reply_fail_text(req, ERR_CONFLICT,
+                        "Cannot delete alias '%s': the scheduled backups use it. To move them, run `pantera "
+                        "backup setup URL`",
                         name);
         return;
     }

@@ -13,6 +13,7 @@
 periodic_fn jobs_run_waiting, shipping_supervise; /* jobs.c */
 /* schedule.c */
 periodic_fn retention_schedule, scrub_schedule, repair_schedule, advisories_schedule, rewrites_schedule;
+periodic_fn backups_schedule;
 periodic_fn contents_read, contents_sweep; /* contents.c */
 periodic_fn summaries_read;                /* summaries.c */
 periodic_fn parked_objects_move;           /* parked.c */

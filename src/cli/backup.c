@@ -175,6 +175,7 @@ int cli_backup_status(struct cli *cli, int argc, char **argv)
         cli, json_pack("[O]", status),
         (const char *const[]){ "STATE:state", "STORAGE:storage", "LAG:lag", "EARLIEST:earliest", NULL });
     cli_print_line(problem);
+    cli_print_line(json_string_at(json_object_get(status, "full_backups"), "message"));
     if (strcmp(json_get_text(status, "state"), "foreign_log") == 0) /* Its problem says the same. */
         return code;
     rival_say(status);
@@ -183,8 +184,7 @@ int cli_backup_status(struct cli *cli, int argc, char **argv)
     return code;
 }
 
-/* The content of a cluster.key. NULL: the error was printed. */
-static const char *key_of(struct cli *cli, const char *path)
+const char *cli_key_file_read(struct cli *cli, const char *path)
 {
     char text[KIB(16)]; /* the limit of the request */
     FILE *f = fopen(path, "re");
@@ -214,7 +214,7 @@ static int key_check(struct cli *cli)
 
 int cli_backup_restore(struct cli *cli, int argc, char **argv)
 {
-    const char *file = cli_option(cli, "key-file"), *key = file ? key_of(cli, file) : NULL;
+    const char *file = cli_option(cli, "key-file"), *key = file ? cli_key_file_read(cli, file) : NULL;
     int64_t time_ms = 0;
     char time[32];
     if ((file && !key) || !cli_option_time(cli, "time", &time_ms))

@@ -198,6 +198,10 @@ void cli_pause(struct cli *cli, unsigned ms);
     "this cluster is a copy of another cluster, so it does not send webhooks or email and does not add to "  \
     "the original cluster's backups. To replace the original, run `pantera backup take-over`"
 int cli_job_started(struct cli *cli, const char *path, json_t *body);
+/* Waits for the job's end, and prints only its warnings, or why it has failed. */
+int cli_job_await(struct cli *cli, long long id);
+/* backup.c: the content of a cluster.key. NULL: the error was printed. */
+const char *cli_key_file_read(struct cli *cli, const char *path);
 
 /* --- the commands --- */
 #define CLI(noun, verb, words, least, most, options, signed_in, run, summary, example)                       \

@@ -175,7 +175,7 @@ static int restored(struct cli *cli, int code, json_t *progress)
 }
 
 /* Nodes may restart meanwhile, so a server that does not answer is asked again. */
-static int wait_for(struct cli *cli, long long id)
+static int wait_for(struct cli *cli, long long id, bool shows_success)
 {
     const char *path = arena_printf(&cli->arena, "/jobs/%lld", id);
     json_t *before_restart = NULL;
@@ -188,7 +188,10 @@ static int wait_for(struct cli *cli, long long id)
         if (people && job)
             fprintf(stderr, "\r\033[K%s", active ? progress_text(cli, job) : "");
         if (job && !active) {
-            code = ended(cli, job);
+            if (shows_success || strcmp(state, "done") != 0)
+                code = ended(cli, job);
+            else
+                cli_warn(cli, json_get_nested(job, "progress.warnings"));
             if (strcmp(json_get_text(job, "kind"), "retention") == 0) /* for deletions_tell */
                 cli->request_id = arena_printf(&cli->arena, "retention-%lld", id);
             json_decref(job);
@@ -206,6 +209,11 @@ static int wait_for(struct cli *cli, long long id)
     }
 }
 
+int cli_job_await(struct cli *cli, long long id)
+{
+    return wait_for(cli, id, false);
+}
+
 int cli_job_started(struct cli *cli, const char *path, json_t *body)
 {
     int code;
@@ -213,7 +221,7 @@ int cli_job_started(struct cli *cli, const char *path, json_t *body)
     long long id = json_integer_value(json_object_get(answer, "id"));
     json_decref(answer);
     if (code || !cli_option(cli, "no-wait"))
-        return code ? code : wait_for(cli, id);
+        return code ? code : wait_for(cli, id, true);
     cli_print_json(json_in(&cli->arena, json_integer(id))); /* the same with and without --json */
     return CLI_OK;
 }
@@ -277,7 +285,7 @@ int cli_job_show(struct cli *cli, int argc, char **argv)
 int cli_job_wait(struct cli *cli, int argc, char **argv)
 {
     long long id = job_of(argv[0]);
-    return id ? wait_for(cli, id) : CLI_USAGE;
+    return id ? wait_for(cli, id, true) : CLI_USAGE;
 }
 
 int cli_job_cancel(struct cli *cli, int argc, char **argv)

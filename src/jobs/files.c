@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "pantera/base/limits.h"
+#include "pantera/base/ids.h"
 #include "pantera/registry/stage.h"
 #include "src/jobs/job.h"
 
@@ -203,6 +204,19 @@ enum err store_write(struct job *j, struct blob_store *s, const char *key, const
     }
     blob_put_finish(&put, on_put_step, &finished);
     return wait_for(j, &finished, why);
+}
+
+enum err store_write_test(struct job *j, struct blob_store *s, struct why *why)
+{
+    struct why ignored;
+    char name[33];
+
+    random_hex(name, 16);
+    const char *key = arena_printf(&j->arena, "tests/%s", name);
+    enum err e = store_write(j, s, key, "", 0, why);
+    if (e == OK)
+        (void)store_delete(j, s, key, &ignored);
+    return e;
 }
 
 enum err store_put_json(struct job *j, struct blob_store *s, const char *key, const json_t *value,

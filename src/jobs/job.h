@@ -144,6 +144,8 @@ enum err store_sift(struct job *j, struct blob_store *s, const char *folder,
                     bool (*wanted)(const char *name, void *arg), void *arg, struct why *why);
 enum err store_write(struct job *j, struct blob_store *s, const char *key, const void *data, size_t size,
                      struct why *why);
+/* Writes an empty object, and tries to delete it again. */
+enum err store_write_test(struct job *j, struct blob_store *s, struct why *why);
 enum err store_put_json(struct job *j, struct blob_store *s, const char *key, const json_t *value,
                         struct why *why);
 enum err store_get_json(struct job *j, struct blob_store *s, const char *key, int64_t size, json_t **ret,

@@ -86,7 +86,7 @@ static enum err add_object(const struct object_row *row, void *arg, struct why *
     return e || ++m->pending_count < RECORDS_AT_A_TIME ? e : flush_records(m, why);
 }
 
-enum err object_list_make(struct job *j, struct meta_reader *metadata, bool only_indexes, int fd,
+enum err object_list_make(struct job *j, struct meta_reader *metadata, enum object_scope scope, int fd,
                           struct object_list *ret, struct store_names *ret_stores, struct why *why)
 {
     struct making *m = calloc(1, sizeof *m);
@@ -95,7 +95,7 @@ enum err object_list_make(struct job *j, struct meta_reader *metadata, bool only
     m->job = j;
     m->fd = fd;
     m->stores = ret_stores;
-    enum err e = meta_objects(metadata, only_indexes, add_object, m, why);
+    enum err e = meta_objects(metadata, scope, add_object, m, why);
     e = e ? e : flush_records(m, why);
     free(m);
     return e ? e : object_list_map(fd, ret, why);

@@ -4,6 +4,7 @@
 #ifndef JOBS_OBJECT_LIST_H
 #define JOBS_OBJECT_LIST_H
 
+#include "pantera/meta/backup.h"
 #include "src/jobs/job.h"
 
 struct object_record {    /* little-endian, like all machines that we run on */
@@ -31,7 +32,7 @@ struct store_names {
 };
 /* Writes the objects that a copy of the metadata names into the empty file `fd`, and maps it. Notes in the
  * job's progress: objects, bytes. */
-enum err object_list_make(struct job *j, struct meta_reader *metadata, bool only_indexes, int fd,
+enum err object_list_make(struct job *j, struct meta_reader *metadata, enum object_scope scope, int fd,
                           struct object_list *ret, struct store_names *ret_stores, struct why *why);
 /* The records whose ids begin with the byte `first`. */
 const struct object_record *object_list_range(const struct object_list *l, unsigned first, size_t *ret_count);

@@ -142,7 +142,7 @@ static const char *from_backup(struct repair *r, struct backup_source *source, s
         const struct object_record *record = object_list_find(objects_of(r, source, i), bad->sha256);
         if (!record)
             continue;
-        place_key(&(struct place){ source->store, source->catalog.entries[i].cluster }, record->id, key);
+        place_key(&(struct place){ source->store, source->catalog.entries[i].folder }, record->id, key);
         if (strcmp(key, tried) != 0 && copy_from(r, source->store, key, to, store, bad))
             return "the backup";
         memcpy(tried, key, sizeof tried);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Queues the jobs that the leader starts by itself. If such a job fails, the list of jobs shows that; it does
  * not count as a failure of this periodic work. */
+#include "src/jobs/schedule.h"
+
 #include <sys/param.h>
 
 #include "pantera/base/clock.h"
@@ -29,14 +31,21 @@ static void on_ordered(struct periodic_run *run)
         periodic_fail(run, p->err, &p->why);
 }
 
+void job_schedule(struct periodic_run *run, const char *kind, const json_t *args)
+{
+    json_t *marked = json_pack("{s:b}", "scheduled", true);
+
+    json_object_update_new(marked, json_deep_copy(args));
+    periodic_try(run, "job.start", json_pack("{s:s, s:o}", "kind", kind, "args", marked), on_ordered);
+}
+
 static void job_order(struct periodic_run *run, const char *kind, bool is_due)
 {
     struct meta_reader *r = run->worker->reader;
     struct job_row active;
 
     if (is_due && job_active(r, &run->arena, kind, &active) != OK)
-        periodic_try(run, "job.start", json_pack("{s:s, s:{s:b}}", "kind", kind, "args", "scheduled", true),
-                     on_ordered);
+        job_schedule(run, kind, NULL);
     else
         periodic_done(run);
 }

@@ -88,3 +88,13 @@ bool meta_op_available(struct meta_reader *r, const char *op)
 {
     return meta_reader_schema(r) >= meta_schema_known() || !addition_find(op, NULL);
 }
+
+bool meta_job_available(struct meta_reader *r, const char *kind)
+{
+    if (meta_reader_schema(r) >= meta_schema_known())
+        return true;
+    json_t *args = json_pack("{s:s}", "kind", kind);
+    bool is_new = addition_find("job.start", args) != NULL;
+    json_decref(args);
+    return !is_new;
+}

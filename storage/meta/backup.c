@@ -78,21 +78,34 @@ struct meta_reader *meta_frozen_open(const char *path)
     "(store IN (SELECT name FROM storage_alias WHERE repo = '' AND deleted_ms NOT NULL "                     \
     "INTERSECT " STORES_OF_DELETED_REPOSITORIES ") AND NOT " HAS_REPOSITORY ")"
 
-static struct sql *objects_query(struct meta_reader *r, bool only_indexes)
+/* A proxy may have the only copy of a file: if it is offline, if it is meant to keep what upstream removes, if
+ * upstream is known to have removed the file, or if the file was imported and so has no URL. */
+#define IS_AT_UPSTREAM                                                                                       \
+    "r.type LIKE '%-proxy' AND r.config ->> '$.repo.offline' IS NOT 1 "                                      \
+    "AND r.config ->> '$.repo.cache.keep_vanished' IS NOT 1 AND EXISTS (SELECT 1 FROM upstream u "           \
+    "WHERE u.repo_id = a.repo_id AND u.path = a.path AND u.url NOT NULL AND ifnull(u.kept_until_ms, 0) = 0)"
+#define IS_REPLACEABLE                                                                                       \
+    "(SELECT min(ifnull(" OF_BUILD_CACHE " OR (" IS_AT_UPSTREAM "), false)) FROM artifact a "                \
+    "LEFT JOIN repository r ON r.id = a.repo_id WHERE a.blob_id = blob.id) IS true "                         \
+    "AND NOT EXISTS (SELECT 1 FROM deleted_artifact WHERE blob_id = blob.id)"
+
+static struct sql *objects_query(struct meta_reader *r, enum object_scope scope)
 {
-    if (!only_indexes)
+    if (scope == OBJECTS_ALL)
         return sql_read(r, OBJECTS "WHERE NOT " IS_LEFT_BEHIND " ORDER BY key");
+    if (scope == OBJECTS_IRREPLACEABLE)
+        return sql_read(r, OBJECTS "WHERE NOT (" IS_REPLACEABLE ") AND NOT " IS_LEFT_BEHIND " ORDER BY key");
     return sql_query(r,
                      OBJECTS "WHERE (" OF_INDEX " OR " OF_DELETED_REPOSITORY_INDEX
                              " OR " OF_INDEX_KEPT_FOR_UNDO ") AND NOT " IS_LEFT_BEHIND " ORDER BY key",
                      (int64_t)DELETION_INDEX);
 }
 
-enum err meta_objects(struct meta_reader *frozen, bool only_indexes,
+enum err meta_objects(struct meta_reader *frozen, enum object_scope scope,
                       enum err (*each)(const struct object_row *row, void *arg, struct why *why), void *arg,
                       struct why *why)
 {
-    struct sql *q = objects_query(frozen, only_indexes);
+    struct sql *q = objects_query(frozen, scope);
     enum err e = OK;
 
     while (!e && sql_row(q)) {

@@ -27,6 +27,11 @@ json_t *setting_get(struct meta_reader *r, const char *name)
     return value;
 }
 
+int64_t setting_updated_ms(struct meta_reader *r, const char *name)
+{
+    return sql_number(r, "SELECT updated_ms FROM setting WHERE name = ?", name);
+}
+
 const json_t *setting_now(struct meta_reader *r, const char *name)
 {
     /* Take the stamp first, so that the values are at least as new as the stamp. */

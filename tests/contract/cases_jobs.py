@@ -71,6 +71,14 @@ def _(s):
     s.expect(404, "POST", "/backups", {"storage": s.name("storage")})
 
 
+@case("POST /backups/setup", "400 without the cluster key or a valid place, 404")
+def _(s):
+    for order in ({}, {"to": "default"}, {"to": "default", "secret_key": "x"}, {"to": "ftp://backups"}):
+        s.expect(400, "POST", "/backups/setup", order)
+    s.expect(404, "POST", "/backups/setup", {"to": s.name("storage")})
+    s.expect(409, "POST", "/backups/setup", {"to": "default", "settings": {"prefix": "other"}})
+
+
 @case("POST /backups/verify", "202, 400, 404")
 def _(s):
     ended(s, start(s, "/backups/verify", {"storage": "default"}))

@@ -109,13 +109,14 @@ def test_failures_raise_their_alerts(tmp_path):
 def test_times_are_judged_after_days(tmp_path):
     node = {"pantera_cluster_members": "3x120", "pantera_replica_replaced_timestamp_seconds": ONE}
     compared = "pantera_replica_compared_timestamp_seconds"
-    no_backup = {'pantera_job_last_success_timestamp_seconds kind="backup"': ZERO}
-    old_backup = dict.fromkeys(no_backup, ONE)
+    old_backup = {'pantera_job_last_success_timestamp_seconds kind="backup"': ONE}
+    with_period = old_backup | {"pantera_backup_period_seconds": ONE}
     cases = {
-        "schedule-given-up": ([old_backup | {SHIPPING: ONE}], []),
-        "shipping-given-up-too": ([old_backup | {SHIPPING: "1x5 0x115"}], ["BackupOld"]),
-        "no-backup": ([no_backup | {SHIPPING: ZERO}], ["BackupMissing"]),
-        "only-continuous": ([no_backup | {SHIPPING: ONE}], []),
+        "schedule-given-up": ([with_period | {SHIPPING: ONE}], []),
+        "only-the-default-is-left": ([old_backup | {SHIPPING: ONE}], ["BackupOld"]),
+        "weekly-schedule": ([old_backup | {"pantera_backup_good": ONE}], []),
+        "shipping-given-up-too": ([with_period | {SHIPPING: "1x5 0x115"}], ["BackupOld"]),
+        "only-continuous": ([{"pantera_backup_good": ZERO, SHIPPING: ONE}], ["BackupMissing"]),
         "old": ([node | {compared: ONE}], ["ComparisonOld"]),
         "new-leader": ([node | {compared: ONE}, node | {compared: "0+86400x120"}], []),
     }

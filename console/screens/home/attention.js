@@ -10,9 +10,9 @@ import {icon} from '../../ui/icons.js';
 import {card, emptyState} from '../../ui/parts.js';
 import {recentMatches} from '../affected/matches.js';
 import {quotaText, spaceUrl} from '../space/figures.js';
+import {verdictTone} from '../system/backup_setup.js';
 import {continuousTone} from '../system/continuous.js';
 import {nodeFailures} from '../system/failures.js';
-import {liveStorages} from '../system/live.js';
 import {readMetrics} from '../system/metrics.js';
 import {obstacleText} from '../system/upgrade.js';
 
@@ -21,7 +21,6 @@ import {obstacleText} from '../system/upgrade.js';
 /** @typedef {import('../system/metrics.js').Metrics} Metrics */
 
 const DAY_SECONDS = 86400;
-const BACKUP_DAYS = 2;
 const CERTIFICATE_DAYS = 30;
 const LOW_DISK = 0.1;
 
@@ -98,35 +97,15 @@ function continuousBackup(status) {
   }];
 }
 
-/** @type {(metrics: Metrics) => Problem[]} */
-function backups(metrics) {
-  const last = Math.max(...['backup', 'metadata_backup'].map(
-      (kind) => metrics.value('job_last_success_timestamp_seconds', {kind})));
-  if (last && daysUntil(last) > -BACKUP_DAYS) return [];
-  if (!last && metrics.value('backup_state', {state: 'shipping'})) return [];
+/** @type {(status: Json) => Problem[]} */
+function fullBackups({full_backups: verdict}) {
+  if (['good', 'pending'].includes(verdict.state)) return [];
+  const isMissing = verdict.state === 'none';
   return [{
-    tone: 'warn',
+    tone: verdictTone(verdict),
     icon: 'archive',
-    title: t(last ? 'attention.old backup' : 'attention.no backup'),
-    text: last ? t('attention.old backup.why', {when: when(last * 1000)}) : t('attention.no backup.why'),
-    href: '/console/system/backups',
-  }];
-}
-
-/** @type {(all: Json[]) => Promise<Problem[]>} */
-async function backupsBesideFiles(all) {
-  /** @type {{items: Json[]}} */
-  const {items} = await get('/jobs');
-  const isRecent = (/** @type {Json} */ job) => daysUntil(Date.parse(job.updated) / 1000) > -BACKUP_DAYS;
-  const recent = items.filter((job) => job.kind === 'backup' && job.state === 'done' && isRecent(job));
-  if (!recent.length) return [];
-  const live = await liveStorages(all);
-  if (recent.some((job) => !live.includes(job.options.storage))) return [];
-  return [{
-    tone: 'warn',
-    icon: 'archive',
-    title: t('attention.live backup'),
-    text: t('backup.live', {name: recent[0].options.storage}),
+    title: t(isMissing ? 'attention.no backup' : 'attention.unsafe backup'),
+    text: isMissing ? t('attention.no backup.why') : verdict.message,
     href: '/console/system/backups',
   }];
 }
@@ -260,22 +239,20 @@ async function failingComparison() {
  */
 export async function attention(all, stats, continuous, reader) {
   const operator = reader.may('api_admin_permissions', 'admin');
-  const [metrics, status, unsafeBackups, directory, matches, paused] = await Promise.all([
-    operator && readMetrics(reader), operator && get('/cluster'), operator ? backupsBesideFiles(all) : [],
+  const [metrics, status, directory, matches, paused] = await Promise.all([
+    operator && readMetrics(reader), operator && get('/cluster'),
     operator && reader.may('api_role_permissions', 'read') ? failingComparison() : [],
     reader.me.anonymous ? [] : recentMatches(),
     reader.may('api_agent_permissions', 'read') ? pausedRetention() : []
   ]);
-  const checks = [
-    failedJobs, failingWork, damagedFiles, shortenedHistory, certificates, disks,
-    ...(stats.artifact_count ? [backups] : [])
-  ];
+  const checks = [failedJobs, failingWork, damagedFiles, shortenedHistory, certificates, disks];
   const problems = [
     ...(continuous ? [...ownership(continuous), ...continuousBackup(continuous)] : []), ...matches,
     ...directory, ...upstreams(all), ...offlineProxies(all), ...suspendedRules(all, reader), ...paused,
     ...all.filter((r) => r.nearly_full).map(fullQuota),
     ...(status ? [...members(status), ...storages(status), ...waitingUpgrade(status)] : []),
-    ...(metrics ? checks.flatMap((check) => check(metrics)) : []), ...unsafeBackups
+    ...(metrics ? checks.flatMap((check) => check(metrics)) : []),
+    ...(continuous && stats.artifact_count ? fullBackups(continuous) : [])
   ];
   const items = problems.map(
       ({tone, icon: name, title, text, href}) =>

@@ -10,6 +10,7 @@ import {card, emptyState, linkButton, notice} from '../../ui/parts.js';
 import {sortableTable} from '../../ui/table.js';
 import {allRepositories} from '../repositories/overview.js';
 
+import {scheduleCard} from './backup_setup.js';
 import {continuousCard, continuousStatus} from './continuous.js';
 import {jobList} from './jobs.js';
 import {liveStorages} from './live.js';
@@ -18,7 +19,7 @@ import {liveStorages} from './live.js';
 const address = (storage) => `/console/system/backups?${new URLSearchParams({storage})}`;
 
 /** @param {Json} job */
-const concernsBackups = (job) => ['backup', 'base', 'verify', 'restore'].includes(job.kind);
+const concernsBackups = (job) => ['backup', 'backup_setup', 'base', 'verify', 'restore'].includes(job.kind);
 
 /** @type {(storage: string, reader: Reader) => import('../../ui/table.js').Column[]} */
 const columns = (storage, reader) =>
@@ -93,7 +94,13 @@ export async function backups(_, query, reader) {
   const storage =
       names.find((name) => name === wanted) ?? names.find((name) => !live.includes(name)) ?? names[0];
   const place = h('div');
+  const schedule = h('div');
+  let status = continuous;
+  const isStarting = () =>
+      status?.full_backups.scheduled && ['pending', 'unrehearsed'].includes(status.full_backups.state);
   async function list() {
+    status = await continuousStatus(reader);
+    if (status) schedule.replaceChildren(scheduleCard(status, reader));
     const {items} = await get(`/backups?${new URLSearchParams({storage})}`);
     place.replaceChildren(
         items.length ? sortableTable({
@@ -109,15 +116,16 @@ export async function backups(_, query, reader) {
                          next: linkButton(t('storages'), '/console/system/storages')
                        }));
   }
-  const [recent] = await Promise.all([jobList(reader, concernsBackups, t('none.jobs'), list), list()]);
+  const [recent] =
+      await Promise.all([jobList(reader, concernsBackups, t('none.jobs'), list, isStarting), list()]);
   recent.className = 'flush';
   return screen(
       {
         title: t('backups'),
         lead: t('about backups'),
-        actions: action(t('new backup'), () => newBackup(names, live, storage, reader), {kind: 'first'})
+        actions: action(t('new backup'), () => newBackup(names, live, storage, reader))
       },
-      continuous && continuousCard(continuous),
+      continuous && [schedule, continuousCard(continuous)],
       names.length > 1 &&
           tabs(t('storages'), ...names.map((name) => [name, address(name), name === storage])),
       h('div', {class: 'spaced'}, live.includes(storage) && notice('warn', t('backup.live', {name: storage})),

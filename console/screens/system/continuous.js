@@ -49,9 +49,9 @@ export function continuousCard(status) {
       status.warnings?.map((/** @type {string} */ text) => notice('warn', text)),
       facts(
           [t('continuous.lag'), lagText(status)], [t('setting.backup.storage'), status.storage],
-          [t('continuous.period'), duration(status.period_seconds)],
+          [t('continuous.period'), status.period_seconds > 0 && duration(status.period_seconds)],
           [t('continuous.earliest'), status.earliest && dateTime(status.earliest)]),
-      status.earliest && [
+      status.state === 'shipping' && [
         h('p', null, t('continuous.restore')),
         command(`pantera backup restore ${status.storage} --keep-storages --key-file cluster.key`)
       ]);

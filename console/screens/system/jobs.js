@@ -21,6 +21,7 @@ const TONES = {
 /** @type {Record<string, string>} */
 const ICONS = {
   backup: 'archive',
+  backup_setup: 'archive',
   base: 'archive',
   verify: 'shield',
   restore: 'refresh',
@@ -79,21 +80,20 @@ function jobRow(job, reader) {
 }
 
 /**
- * The jobs that `wanted` accepts. `ended` is called when none of them is active any more.
- * @type {(reader: Reader, wanted: (job: Json) => boolean, empty: Content, ended?: () => void) =>
- *     Promise<HTMLElement>}
+ * The jobs that `wanted` accepts. `ended` is called when none of them is active any more, and
+ * `expectsMore` keeps the list watching for the next one.
+ * @type {(reader: Reader, wanted: (job: Json) => boolean, empty: Content, ended?: () => unknown,
+ *     expectsMore?: () => boolean) => Promise<HTMLElement>}
  */
-export async function jobList(reader, wanted, empty, ended) {
+export async function jobList(reader, wanted, empty, ended, expectsMore) {
   const place = h('div');
   async function update() {
     const items = (await get('/jobs')).items.filter(wanted);
     const active = items.some(isActive);
     if (!active || !place.contains(document.activeElement))
       place.replaceChildren(rows(items.map((/** @type {Json} */ job) => jobRow(job, reader)), empty));
-    if (active)
-      setTimeout(() => place.isConnected && update(), REFRESH_MS);
-    else if (place.isConnected)
-      ended?.();
+    if (!active && place.isConnected) await ended?.();
+    if (active || expectsMore?.()) setTimeout(() => place.isConnected && update(), REFRESH_MS);
   }
   await update();
   return place;

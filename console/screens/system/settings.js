@@ -28,7 +28,7 @@ const SECTIONS = {
   publishing: {reuse_versions: 'switch'},
   retention: {delete_orphaned_layers: 'switch'},
   advisories: {sources: 'list', interval: 'text'},
-  backup: {period: 'text', storage: 'text'},
+  backup: {period: 'text', storage: 'text', interval: 'text', keep: 'number'},
   downloads: {keep_days: 'number', max_rows: 'number', addresses: 'switch'},
   logging: {level: 'word', access: 'switch'},
   metrics: {endpoint: 'text', enabled: 'switch'},

@@ -230,18 +230,19 @@ groups:
         expr: >-
           time() - max by (job) (pantera_job_last_success_timestamp_seconds{kind=~"backup|metadata_backup"} > 0)
           > 2 * 86400
-          unless on (job) max_over_time(pantera_backup_state{state="shipping"}[1h]) == 1
+          unless on (job) pantera_backup_good == 1
+          unless on (job) (max_over_time(pantera_backup_state{state="shipping"}[1h]) == 1
+          and on (job) pantera_backup_period_seconds > 0)
         labels: {severity: critical}
         annotations:
           summary: "the last complete backup is {{ $value | humanizeDuration }} old"
       - alert: PanteraBackupMissing
-        expr: >-
-          max by (job) (pantera_job_last_success_timestamp_seconds{kind=~"backup|metadata_backup"}) == 0
-          unless on (job) pantera_backup_state{state="shipping"} == 1
+        expr: max by (job) (pantera_backup_good) == 0
         for: 2d
         labels: {severity: warning}
         annotations:
-          summary: "this cluster has never completed a backup"
+          summary: "this cluster has no rehearsed backup that would survive the loss of its storage"
+          description: "Run `pantera backup status` to see what is missing."
       - alert: PanteraBackupLags
         expr: max by (job) (pantera_backup_lag_seconds) > 60
         for: 5m

@@ -16,6 +16,8 @@ enum { BACKUP_NAME = 40, BACKUP_CLUSTER = 8 };
 struct backup_entry {
     char name[BACKUP_NAME];
     char cluster[BACKUP_CLUSTER + 1]; /* the end of the name: the first digits of the cluster's id */
+    char folder[BACKUP_CLUSTER + 1];  /* of its objects: the cluster's own, or one that it has inherited */
+    bool is_ours;                     /* false until lineage_mark has run */
     json_t *manifest; /* NULL: it is not JSON, is archived, or has vanished since the listing */
     bool vanished;
     bool archived;       /* The store has moved the manifest to a class that cannot be read. */
@@ -35,6 +37,9 @@ struct backup_entry {
 struct catalog {
     struct backup_entry *entries; /* oldest first */
     size_t count;
+    /* private */
+    struct blob_entry *files; /* in the order of their names */
+    size_t file_count;
 };
 
 enum catalog_scope { CATALOG_ALL, CATALOG_BASES };
@@ -43,6 +48,8 @@ enum catalog_scope { CATALOG_ALL, CATALOG_BASES };
  * after an error. */
 void catalog_read(struct loop *loop, struct blob_store *store, enum catalog_scope scope, struct catalog *ret,
                   void (*on_done)(struct catalog *c, enum err e, const struct why *why));
+/* The size of the file NAME.SUFFIX, also of a backup without a manifest. -1: there is no such file. */
+int64_t catalog_file_bytes(const struct catalog *c, const char *name, const char *suffix);
 void catalog_release(struct catalog *c);
 
 /* --- the continuous backup --- */

@@ -21,5 +21,6 @@ const char *addition_text(const struct addition *addition, char ret[ADDITION_TEX
 
 /* False: the operation is new and the upgrade is not finalized, so work in the background leaves it out. */
 bool meta_op_available(struct meta_reader *r, const char *op);
+bool meta_job_available(struct meta_reader *r, const char *kind); /* the same for a kind of job */
 
 #endif

@@ -17,11 +17,17 @@ struct object_row {
 /* Opens a copy of a replica, a file that nobody changes, without its WAL. The file may be unlinked
  * afterwards. Close the reader with meta_reader_close. */
 struct meta_reader *meta_frozen_open(const char *path);
+enum object_scope {
+    OBJECTS_ALL,
+    OBJECTS_IRREPLACEABLE, /* without the cached files that can be fetched or built again */
+    /* The documents that the server maintains beside the files of clients. Every change of a package replaces
+     * some of them. */
+    OBJECTS_OF_INDEXES,
+};
 /* Calls `each` for the objects that the metadata names, in the order of their keys. Ends with the first
- * error that `each` returns. `only_indexes`: only the documents that the server maintains beside the files
- * of clients; every change of a package replaces some of them. Leaves out the objects that a deleted
- * repository has in a deleted storage location. */
-enum err meta_objects(struct meta_reader *frozen, bool only_indexes,
+ * error that `each` returns. Leaves out the objects that a deleted repository has in a deleted storage
+ * location. */
+enum err meta_objects(struct meta_reader *frozen, enum object_scope scope,
                       enum err (*each)(const struct object_row *row, void *arg, struct why *why), void *arg,
                       struct why *why);
 /* "REPOSITORY/PATH" of a file with that object, for messages; with " (deleted)" if only `keep_deleted` holds

@@ -15,7 +15,8 @@
 
 /* A new reference, or NULL if there is no such setting. */
 json_t *setting_get(struct meta_reader *r, const char *name);
-/* The same, but cached until GEN_POLICY changes, for use in every request. Borrowed until the
+int64_t setting_updated_ms(struct meta_reader *r, const char *name); /* 0: there is no such setting */
+/* As setting_get, but cached until GEN_POLICY changes, for use in every request. Borrowed until the
  * next call, so never the argument of json_object_foreach, which evaluates that in each round. */
 const json_t *setting_now(struct meta_reader *r, const char *name);
 

@@ -9,7 +9,6 @@
 
 enum {
     DAY_SECONDS = 86400,
-    BACKUP_AGE_DAYS = 2,
     BACKUP_LAG_SECONDS = 60,
     CERTIFICATE_WARNING_DAYS = 30,
     CERTIFICATE_FAILING_DAYS = 7,
@@ -241,19 +240,13 @@ static void writes_evaluate(struct status_run *run)
 
 /* --- background work --- */
 
-static void backup_age_evaluate(struct status_run *run)
+static void full_backups_evaluate(struct status_run *run, const json_t *full)
 {
-    const json_t *successes = status_metric(run, "pantera_job_last_success_timestamp_seconds", "kind");
-    const json_t *full = json_object_get(successes, "backup");
+    enum status_state if_bad = field_is(full, "state", "failed") ? STATUS_FAILING : STATUS_WARNING;
 
-    if (!successes || -days_until(full) < BACKUP_AGE_DAYS)
-        return;
-    if (-days_until(json_object_get(successes, "metadata_backup")) < BACKUP_AGE_DAYS)
-        status_note(run, STATUS_OK, "There is a recent backup of the metadata only");
-    else if (json_number_value(full) > 0)
-        status_note(run, STATUS_WARNING, "The last full backup is %.0f days old", -days_until(full));
-    else
-        status_note(run, STATUS_WARNING, "There is no recent backup; see `pantera help backup`");
+    if (full)
+        status_note(run, field_is(full, "state", "good") ? STATUS_OK : if_bad, "%s",
+                    json_get_text(full, "message"));
 }
 
 static void backups_evaluate(struct status_run *run)
@@ -262,17 +255,13 @@ static void backups_evaluate(struct status_run *run)
     double lag_seconds = json_number_value(json_object_get(continuous, "lag_seconds"));
     size_t i;
 
-    job_failure_note(run, "backup");
-    job_failure_note(run, "verify");
+    full_backups_evaluate(run, json_object_get(continuous, "full_backups"));
     if (field_is(continuous, "state", "failing") || field_is(continuous, "state", "foreign_log"))
         status_note(run, STATUS_FAILING, "The continuous backup is failing; see `pantera backup status`");
-    else if (!field_is(continuous, "state", "shipping"))
-        backup_age_evaluate(run);
     else if (json_string_at(continuous, "problem"))
         status_note(run, STATUS_WARNING, "%s", json_get_text(continuous, "problem"));
-    else
-        status_note(run, lag_seconds > BACKUP_LAG_SECONDS ? STATUS_WARNING : STATUS_OK,
-                    "The continuous backup is %.1f seconds behind", lag_seconds);
+    else if (lag_seconds > BACKUP_LAG_SECONDS)
+        status_note(run, STATUS_WARNING, "The continuous backup is %.1f seconds behind", lag_seconds);
     if (json_flag_at(continuous, "copy"))
         status_note(run, STATUS_WARNING,
                     "This cluster is a copy of another one; see `pantera backup status`");

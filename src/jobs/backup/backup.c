@@ -33,7 +33,7 @@ struct backup {
     struct job *job;
     struct blob_store *target;
     struct catalog earlier;
-    char cluster[BACKUP_CLUSTER + 1], name[BACKUP_NAME];
+    char cluster[BACKUP_CLUSTER + 1], folder[BACKUP_CLUSTER + 1], name[BACKUP_NAME];
     bool metadata_only;
     const struct line *line; /* Only a base has a line. */
     struct object_list objects;
@@ -46,21 +46,20 @@ struct backup {
 
 /* --- names --- */
 
+/* An interrupted attempt leaves its files without a manifest. */
 static bool name_taken(const struct catalog *c, const char *name)
 {
-    for (size_t i = 0; i < c->count; i++)
-        if (strcmp(c->entries[i].name, name) == 0)
-            return true;
-    return false;
+    return catalog_file_bytes(c, name, "json") >= 0 || catalog_file_bytes(c, name, "db") >= 0 ||
+           catalog_file_bytes(c, name, "objects") >= 0;
 }
 
-/* The time of the newest backup of this cluster, if the clock is not past it; otherwise now. */
+/* The time of the newest backup of this registry, if the clock is not past it; otherwise now. */
 static int64_t earliest_time(const struct backup *b)
 {
     int64_t now = clock_wall_ms(), latest = 0;
 
     for (size_t i = 0; i < b->earlier.count; i++)
-        if (strcmp(b->earlier.entries[i].cluster, b->cluster) == 0)
+        if (b->earlier.entries[i].is_ours || strcmp(b->earlier.entries[i].cluster, b->cluster) == 0)
             latest = json_integer_value(json_object_get(b->earlier.entries[i].manifest, "named_ms"));
     return latest > now ? latest : now;
 }
@@ -165,6 +164,13 @@ static void note_for_choice(struct backup *b, struct meta_reader *frozen)
     json_object_set_new(b->manifest, "storage", json_string(json_get_text(b->job->args, "storage")));
 }
 
+static enum object_scope scope_of(const struct backup *b)
+{
+    if (b->metadata_only)
+        return OBJECTS_OF_INDEXES;
+    return json_is_false(json_object_get(b->job->args, "caches")) ? OBJECTS_IRREPLACEABLE : OBJECTS_ALL;
+}
+
 /* Also writes the list of objects into the file `list_fd`. */
 static enum err copy_metadata(struct backup *b, int list_fd, struct why *why)
 {
@@ -196,7 +202,7 @@ static enum err copy_metadata(struct backup *b, int list_fd, struct why *why)
     if (e == OK && b->line)
         e = note_place_in_line(b, frozen, why);
     else if (e == OK)
-        e = object_list_make(b->job, frozen, b->metadata_only, list_fd, &b->objects, &b->store_names, why);
+        e = object_list_make(b->job, frozen, scope_of(b), list_fd, &b->objects, &b->store_names, why);
     meta_reader_close(frozen);
     e = e ? e : upload(b, duplicate >= 0 ? duplicate : copy.fd, (int64_t)copy.size_bytes, "db", why);
     if (duplicate >= 0)
@@ -235,8 +241,7 @@ static unsigned verify_folder(const struct backup *b)
 {
     for (size_t i = b->earlier.count; i--;) {
         const struct backup_entry *last = &b->earlier.entries[i];
-        if (last->manifest && !last->is_base && last->metadata_only == b->metadata_only &&
-            strcmp(last->cluster, b->cluster) == 0)
+        if (last->manifest && last->is_ours && last->metadata_only == b->metadata_only)
             return (unsigned)json_integer_value(json_object_get(last->manifest, "verify_next")) % 256;
     }
     return 0;
@@ -253,7 +258,7 @@ static void unverified_warn(struct backup *b)
         return;
     for (size_t i = b->earlier.count; i--;) {
         const struct backup_entry *other = &b->earlier.entries[i];
-        if (!other->marked || other->is_base || strcmp(other->cluster, b->cluster) != 0)
+        if (!other->marked || other->is_base || strcmp(other->folder, b->folder) != 0)
             continue;
         job_warn(b->job,
                  "backup %s is damaged, and this backup may share the damaged files; run `pantera backup "
@@ -275,7 +280,7 @@ static enum err copy_objects(struct backup *b, struct why *why)
         .objects = &b->objects,
         .metadata = b->job->worker.reader,
         .source = from_store,
-        .to = { b->target, b->cluster },
+        .to = { b->target, b->folder },
         .verify_percent = share ? (unsigned)json_integer_value(share) : VERIFY_PERCENT,
         .verify_folder = verify_folder(b),
     };
@@ -356,9 +361,13 @@ static enum err backup(struct backup *b, struct why *why)
     int64_t keep = json_integer_value(json_object_get(b->job->args, "keep"));
     enum err e = catalog_load(b->job, b->target, &b->earlier, why);
 
+    if (e == OK && !b->line)
+        e = lineage_mark(b->job, b->target, &b->earlier, why);
     if (e)
         return e;
     choose_name(b);
+    snprintf(b->folder, sizeof b->folder, "%s", lineage_folder(b->job, &b->earlier));
+    json_object_set_new(b->manifest, "folder", json_string(b->folder));
     json_object_set_new(b->job->progress, "backup", json_string(b->name));
     e = write_files(b, why);
     e = e ? e : copy_objects(b, why);
@@ -368,12 +377,12 @@ static enum err backup(struct backup *b, struct why *why)
     e = e ? e : finish(b, why);
     if (e == ERR_NO_SPACE && keep > 0 && !job_lost(b->job)) {
         struct why cause = { "" }; /* Only pruning makes room, and it leaves `keep` complete backups. */
-        enum err pruning = backups_prune(b->job, b->target, b->cluster, b->metadata_only, keep, &cause);
+        enum err pruning = backups_prune(b->job, b->target, b->metadata_only, keep, &cause);
         (void)pruning_end(b->job, pruning, &cause);
     }
     if (e || keep <= 0 || b->copying.lost_count)
         return e;
-    return backups_prune(b->job, b->target, b->cluster, b->metadata_only, keep, why);
+    return backups_prune(b->job, b->target, b->metadata_only, keep, why);
 }
 
 static void backup_close(struct backup *b)
@@ -396,8 +405,9 @@ enum err backup_make(struct job *j, const struct line *line, struct why *why)
     const char *cluster = cluster_name(j->worker.cluster);
 
     snprintf(b.cluster, sizeof b.cluster, "%s", cluster);
-    b.manifest = json_pack("{s:i, s:s, s:s, s:b}", "format", BACKUP_FORMAT, "cluster_id", cluster, "version",
-                           PANTERA_VERSION, "metadata_only", b.metadata_only);
+    b.manifest = json_pack("{s:i, s:s, s:s, s:b, s:b}", "format", BACKUP_FORMAT, "cluster_id", cluster,
+                           "version", PANTERA_VERSION, "metadata_only", b.metadata_only, "scheduled",
+                           json_flag_at(j->args, "scheduled"));
     check(b.manifest != NULL);
     json_object_clear(j->progress); /* an attempt begins from the start, and finds what is copied already */
     registry_gc_hold(true);
@@ -418,7 +428,14 @@ enum err job_backup(struct job *j, struct why *why)
         e = backup_make(j, NULL, why);
         job_add(j, "pruned", pruned);
     }
-    if (e == ERR_NO_SPACE)
+    if (e == ERR_NO_SPACE && json_flag_at(j->args, "scheduled"))
+        job_warn(j,
+                 "if the backup storage is full, add space or run `pantera settings set backup keep=NUMBER`");
+    else if (e == ERR_NO_SPACE)
         job_warn(j, "if the backup storage is full, add space or retry with a smaller --keep");
+    if (e == OK)
+        json_object_set_new(
+            j->progress, "location",
+            json_pack("{s:s?}", "risk", backup_location_risk(j, json_get_text(j->args, "storage"))));
     return e;
 }

@@ -7,7 +7,8 @@
  *     backups/NAME.objects    the objects of the backup (object_list.h): all that the metadata names, or
  *                             only the index documents
  *     backups/NAME.damaged    exists while a part of the backup is known to be missing or damaged
- *     backups/CLUSTER/ab/...  the objects of all backups of a cluster, each once
+ *     backups/CLUSTER/ab/...  the objects of all backups of a cluster, each once. A successor continues
+ *                             its predecessor's folder, and names it in the manifest (lineage.c)
  *     backups/log/...         the log that a cluster ships (continuous/log.h) */
 #ifndef JOBS_BACKUP_H
 #define JOBS_BACKUP_H
@@ -51,8 +52,21 @@ enum err backup_objects(struct job *j, struct blob_store *s, const struct backup
 /* Sets or removes the file NAME.damaged. */
 enum err backup_mark(struct job *j, struct blob_store *s, struct backup_entry *b, bool damaged,
                      struct why *why);
-/* Marks every backup of a cluster that needs one of the objects which `c` has lost. */
+/* Marks every backup that needs one of the objects which `c` has lost. */
 enum err backups_mark_lost(const struct copying *c, struct catalog *catalog, struct why *why);
+
+/* --- distance.c --- */
+/* Completes the sentence "The location …" if one failure could destroy it together with the database or the
+ * files. Otherwise returns NULL. */
+const char *backup_location_risk(struct job *j, const char *storage);
+
+/* --- lineage.c --- */
+/* Sets `is_ours` of the backups that this cluster has made or inherited. Bases do not count. */
+enum err lineage_mark(struct job *j, struct blob_store *s, struct catalog *c, struct why *why);
+/* False if a cluster that may still run keeps objects in this folder. The catalog must be marked. */
+bool folder_is_ours(const struct catalog *c, const char *folder);
+/* The folder for the objects of a new backup. Only the first BACKUP_CLUSTER characters count. */
+const char *lineage_folder(const struct job *j, const struct catalog *c);
 
 /* --- leftovers.c --- */
 /* Deletes the files without a manifest in `c` that are older than the backup `limit`, and of its cluster.
@@ -65,9 +79,10 @@ enum err backup_delete(struct job *j, struct blob_store *s, const char *name, st
 /* Turns a failure of pruning into a warning, because the new backup is complete anyway. Only CANCELED stays
  * an error. */
 enum err pruning_end(struct job *j, enum err e, const struct why *why);
-/* Keeps the newest `keep` complete backups of a cluster that are of the kind `metadata_only`. Deletes older
- * backups and the objects that no other backup needs. With `metadata_only`, backups with artifacts stay. */
-enum err backups_prune(struct job *j, struct blob_store *s, const char *cluster, bool metadata_only,
-                       int64_t keep, struct why *why);
+/* Keeps the registry's newest `keep` complete backups of the job's kind. Deletes older backups and the objects
+ * that no other backup needs. With `metadata_only`, backups with artifacts stay. The schedule counts and
+ * deletes only the backups that it has made. */
+enum err backups_prune(struct job *j, struct blob_store *s, bool metadata_only, int64_t keep,
+                       struct why *why);
 
 #endif

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "pantera/base/limits.h"
+#include "pantera/base/json.h"
 #include "src/jobs/backup/backup.h"
 
 enum { MANIFEST_BYTES = MIB(1) };
@@ -21,8 +22,6 @@ struct reading {
     struct catalog *catalog;
     void (*on_done)(struct catalog *c, enum err e, const struct why *why);
     struct blob_list page;
-    struct blob_entry *files; /* of all pages, in the order of their names */
-    size_t file_count;
     size_t next; /* the first entry whose manifest is not requested yet */
     unsigned busy;
     enum err err;
@@ -64,7 +63,10 @@ static void base_place_read(struct backup_entry *b)
 static void entry_judge(struct backup_entry *b)
 {
     json_int_t format = json_integer_value(json_object_get(b->manifest, "format"));
+    const char *folder = json_get_text(b->manifest, "folder");
 
+    if (strlen(folder) == BACKUP_CLUSTER && strspn(folder, "0123456789abcdef") == BACKUP_CLUSTER)
+        memcpy(b->folder, folder, sizeof b->folder);
     b->foreign_format = format > BACKUP_FORMAT;
     b->metadata_only = json_is_true(json_object_get(b->manifest, "metadata_only"));
     b->is_of_copy = json_is_true(json_object_get(b->manifest, "copy"));
@@ -128,7 +130,6 @@ static void fetch_more(struct reading *r)
     if (r->busy)
         return;
     r->on_done(r->catalog, r->err, &r->why);
-    free(r->files);
     free(r);
 }
 
@@ -139,13 +140,14 @@ static int file_compare(const void *name, const void *file)
     return strcmp(name, ((const struct blob_entry *)file)->name);
 }
 
-/* -1: there is no such file. */
-static int64_t file_bytes(const struct reading *r, const char *backup, const char *suffix)
+int64_t catalog_file_bytes(const struct catalog *c, const char *name, const char *suffix)
 {
-    char name[sizeof r->files->name];
+    char wanted[sizeof c->files->name];
 
-    snprintf(name, sizeof name, "%s.%s", backup, suffix);
-    const struct blob_entry *file = bsearch(name, r->files, r->file_count, sizeof *file, file_compare);
+    if (!c->file_count)
+        return -1;
+    snprintf(wanted, sizeof wanted, "%s.%s", name, suffix);
+    const struct blob_entry *file = bsearch(wanted, c->files, c->file_count, sizeof *file, file_compare);
     return file ? file->size : -1;
 }
 
@@ -153,10 +155,10 @@ static void entries_make(struct reading *r)
 {
     struct catalog *c = r->catalog;
 
-    c->entries = calloc(r->file_count + 1, sizeof *c->entries);
+    c->entries = calloc(c->file_count + 1, sizeof *c->entries);
     check(c->entries != NULL);
-    for (size_t i = 0; i < r->file_count; i++) {
-        const char *name = r->files[i].name, *suffix = strrchr(name, '.');
+    for (size_t i = 0; i < c->file_count; i++) {
+        const char *name = c->files[i].name, *suffix = strrchr(name, '.');
         if (!suffix || strcmp(suffix, ".json") != 0 || suffix == name || suffix - name >= BACKUP_NAME)
             continue;
         bool is_base = strstr(name, BASE_MARK "-") != NULL;
@@ -166,30 +168,32 @@ static void entries_make(struct reading *r)
         snprintf(b->name, sizeof b->name, "%.*s", (int)(suffix - name), name);
         if (suffix - name > BACKUP_CLUSTER)
             memcpy(b->cluster, suffix - BACKUP_CLUSTER, BACKUP_CLUSTER);
+        memcpy(b->folder, b->cluster, sizeof b->folder);
         b->is_base = is_base;
-        b->manifest_bytes = r->files[i].size;
-        b->db_bytes = file_bytes(r, b->name, "db");
-        b->objects_bytes = file_bytes(r, b->name, "objects");
-        b->marked = file_bytes(r, b->name, "damaged") >= 0;
+        b->manifest_bytes = c->files[i].size;
+        b->db_bytes = catalog_file_bytes(c, b->name, "db");
+        b->objects_bytes = catalog_file_bytes(c, b->name, "objects");
+        b->marked = catalog_file_bytes(c, b->name, "damaged") >= 0;
     }
 }
 
 static void on_page(struct blob_list *page, enum err e, const struct why *why)
 {
     struct reading *r = container_of(page, struct reading, page);
+    struct catalog *c = r->catalog;
     bool more = !e && page->more;
 
     if (e)
         r->err = fail(&r->why, e, "%s", why_text(why, e));
     if (!e && page->count) {
-        r->files = realloc(r->files, (r->file_count + page->count) * sizeof *r->files);
-        check(r->files != NULL);
-        memcpy(r->files + r->file_count, page->entries, page->count * sizeof *r->files);
-        r->file_count += page->count;
+        c->files = realloc(c->files, (c->file_count + page->count) * sizeof *c->files);
+        check(c->files != NULL);
+        memcpy(c->files + c->file_count, page->entries, page->count * sizeof *c->files);
+        c->file_count += page->count;
     }
     blob_list_free(page);
     if (more) {
-        const char *after = r->file_count ? r->files[r->file_count - 1].name : "";
+        const char *after = c->file_count ? c->files[c->file_count - 1].name : "";
         blob_list(r->store, &r->page, BACKUPS, after, on_page, NULL);
         return;
     }
@@ -213,5 +217,6 @@ void catalog_release(struct catalog *c)
     for (size_t i = 0; i < c->count; i++)
         json_decref(c->entries[i].manifest);
     free(c->entries);
+    free(c->files);
     *c = (struct catalog){ .count = 0 };
 }

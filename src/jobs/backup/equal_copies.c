@@ -61,7 +61,7 @@ enum err equal_copies_add(struct equal_copies *copies, const struct backup_entry
     enum err e = backup_objects(copies->job, copies->store, b, &list, why);
 
     for (size_t i = 0; e == OK && i < list.count; i++)
-        copy_note(copies, &list.records[i], b->cluster);
+        copy_note(copies, &list.records[i], b->folder);
     object_list_close(&list);
     if (e == OK || err_is_loss(e) || err_is_archived(e, why) || b->foreign_format)
         return job_step(copies->job, why);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Deletes old backups of a cluster: first their manifests, so that nobody uses them any more, then the
+/* Deletes old backups of the registry: first their manifests, so that nobody uses them any more, then the
  * objects that no remaining backup names.
  *
  * Only complete backups count, and each kind counts on its own: a backup of the metadata never takes the
@@ -17,13 +17,12 @@
 struct prune {
     struct job *job;
     struct blob_store *store;
-    const char *cluster;
-    bool metadata_only;
+    bool metadata_only, only_scheduled;
     bool is_copy;             /* A clone's backups take the place of none of the original's. */
     int64_t room;             /* how many more complete backups stay */
     struct object_list *kept; /* of the backups that stay */
     size_t kept_count;
-    const char **old; /* the names of the backups that go, newest first */
+    const struct backup_entry **old; /* the backups that go, newest first */
     size_t old_count;
     const char *archived; /* a backup that stays, and whose list of objects cannot be read */
 };
@@ -66,6 +65,12 @@ static bool is_wanted(const char *name, void *arg)
     return false;
 }
 
+/* Whoever has made a backup by hand may count on it, so the schedule leaves it alone. */
+static bool is_in_series(const struct prune *p, const struct backup_entry *b)
+{
+    return !p->only_scheduled || json_flag_at(b->manifest, "scheduled");
+}
+
 /* Protects the objects of a backup that stays. Without a readable list the backup is damaged, and protects
  * nothing; the job that finds this out first reports it. */
 static enum err keep_backup(struct prune *p, struct backup_entry *b, struct why *why)
@@ -77,7 +82,8 @@ static enum err keep_backup(struct prune *p, struct backup_entry *b, struct why 
         return OK;
     }
     if (!err_is_loss(e)) {
-        p->room -= b->complete && b->metadata_only == p->metadata_only && b->is_of_copy == p->is_copy;
+        p->room -= b->complete && is_in_series(p, b) && b->metadata_only == p->metadata_only &&
+                   b->is_of_copy == p->is_copy;
         return e;
     }
     if (!b->marked)
@@ -91,17 +97,18 @@ static enum err choose(struct prune *p, struct catalog *c, struct why *why)
     enum err e = OK;
 
     p->kept = arena_alloc(&p->job->arena, (c->count + 1) * sizeof *p->kept);
-    p->old = arena_alloc(&p->job->arena, (c->count + 1) * sizeof *p->old);
+    p->old = arena_alloc(&p->job->arena, (c->count + 1) * sizeof(struct backup_entry *));
     for (size_t i = c->count; i-- && !e;) {
         struct backup_entry *b = &c->entries[i];
-        if (b->is_base || strcmp(b->cluster, p->cluster) != 0)
+        if (!b->is_ours)
             continue;
         if (b->vanished) /* a store that lists what it cannot read gives no ground for deleting */
             return fail(why, ERR_UNAVAILABLE,
                         "nothing was pruned: the manifest of backup %s exists but cannot be read", b->name);
-        bool may_go = !b->foreign_format && !b->archived && (b->is_of_copy || !p->is_copy);
+        bool may_go =
+            is_in_series(p, b) && !b->foreign_format && !b->archived && (b->is_of_copy || !p->is_copy);
         if (p->room <= 0 && may_go && (b->metadata_only || !p->metadata_only))
-            p->old[p->old_count++] = b->name;
+            p->old[p->old_count++] = b;
         else
             e = keep_backup(p, b, why);
         e = e ? e : job_step(p->job, why);
@@ -109,43 +116,62 @@ static enum err choose(struct prune *p, struct catalog *c, struct why *why)
     return e;
 }
 
-static enum err delete_old(struct prune *p, const struct catalog *c, struct why *why)
+static enum err objects_delete(struct prune *p, const char *backup_folder, struct why *why)
 {
-    struct place place = { p->store, p->cluster };
-    const char *storage = json_get_text(p->job->args, "storage");
+    struct place place = { p->store, backup_folder };
     char folder[32];
-    enum err e = owner_await(p->job, storage, CLAIM_BACKUPS, why);
+    enum err e = OK;
 
-    for (size_t i = p->old_count; i-- && !e;)
-        e = backup_delete(p->job, p->store, p->old[i], why);
-    e = e ? e : leftovers_delete(p->job, p->store, c, p->old[0], why);
-    if (p->archived) {
-        job_warn(p->job,
-                 "unused artifacts were not pruned from the backup storage, because the archived backup %s "
-                 "may need them",
-                 p->archived);
-        return e;
-    }
     for (unsigned first = 0; first < 256 && !e; first++) {
         place_folder(&place, first, folder);
-        e = owner_await(p->job, storage, CLAIM_BACKUPS, why);
+        e = owner_await(p->job, json_get_text(p->job->args, "storage"), CLAIM_BACKUPS, why);
         e = e ? e : store_sift(p->job, p->store, folder, is_wanted, p, why);
     }
     return e;
 }
 
-enum err backups_prune(struct job *j, struct blob_store *s, const char *cluster, bool metadata_only,
-                       int64_t keep, struct why *why)
+static bool is_newest_of_cluster(const struct prune *p, size_t index)
+{
+    for (size_t i = 0; i < index; i++)
+        if (strcmp(p->old[i]->cluster, p->old[index]->cluster) == 0 &&
+            strcmp(p->old[i]->folder, p->old[index]->folder) == 0)
+            return false;
+    return true;
+}
+
+static enum err delete_old(struct prune *p, const struct catalog *c, struct why *why)
+{
+    enum err e = owner_await(p->job, json_get_text(p->job->args, "storage"), CLAIM_BACKUPS, why);
+
+    for (size_t i = p->old_count; i-- && !e;)
+        e = backup_delete(p->job, p->store, p->old[i]->name, why);
+    for (size_t i = 0; i < p->old_count && !e; i++) {
+        if (!is_newest_of_cluster(p, i))
+            continue;
+        e = leftovers_delete(p->job, p->store, c, p->old[i]->name, why);
+        if (e == OK && !p->archived && folder_is_ours(c, p->old[i]->folder))
+            e = objects_delete(p, p->old[i]->folder, why);
+    }
+    if (p->archived)
+        job_warn(p->job,
+                 "unused artifacts were not pruned from the backup storage, because the archived backup %s "
+                 "may need them",
+                 p->archived);
+    return e;
+}
+
+enum err backups_prune(struct job *j, struct blob_store *s, bool metadata_only, int64_t keep, struct why *why)
 {
     struct prune p = { .job = j,
                        .store = s,
-                       .cluster = cluster,
                        .metadata_only = metadata_only,
+                       .only_scheduled = json_flag_at(j->args, "scheduled"),
                        .is_copy = takeover_get(j->worker.reader).is_copy,
                        .room = keep };
     struct catalog catalog;
     enum err e = catalog_load(j, s, &catalog, why);
 
+    e = e ? e : lineage_mark(j, s, &catalog, why);
     e = e ? e : choose(&p, &catalog, why);
     e = e ? e : job_confirm(j, why); /* another attempt may be copying objects that no list names yet */
     if (e == OK && p.old_count)

@@ -242,12 +242,12 @@ static enum err sources_open(struct restore *r, struct why *why)
     const struct catalog *c = &r->rewind.catalog;
     enum err e = OK;
 
-    object_sources_add(&r->sources, (struct place){ r->source, r->backup->cluster });
+    object_sources_add(&r->sources, (struct place){ r->source, r->backup->folder });
     if (r->backup->is_base && !r->keep_storages)
         e = first_stores_open(r, why);
     for (size_t i = c->count; i--;)
         if (may_have_objects(r, &c->entries[i]))
-            object_sources_add(&r->sources, (struct place){ r->source, c->entries[i].cluster });
+            object_sources_add(&r->sources, (struct place){ r->source, c->entries[i].folder });
     return e;
 }
 
@@ -377,7 +377,7 @@ static enum err restore_storages(struct restore *r, struct why *why)
                                    .objects = &r->objects,
                                    .object_stores = &r->stores,
                                    .keeps_storages = r->keep_storages };
-    enum err e = object_list_make(r->job, r->metadata, false, fd, &r->objects, &r->stores, why);
+    enum err e = object_list_make(r->job, r->metadata, OBJECTS_ALL, fd, &r->objects, &r->stores, why);
     close(fd);
     e = e ? e : storage_map_make(&r->map, why);
     if (e == OK && !r->is_preview)

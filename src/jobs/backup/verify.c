@@ -74,7 +74,7 @@ enum err backups_mark_lost(const struct copying *c, struct catalog *catalog, str
     for (size_t i = 0; c->lost_count && i < catalog->count && !e; i++) {
         struct backup_entry *b = &catalog->entries[i];
         struct object_list needed;
-        if (!b->complete || strcmp(b->cluster, c->to.cluster) != 0)
+        if (!b->complete || strcmp(b->folder, c->to.cluster) != 0)
             continue;
         e = backup_objects(c->job, c->to.store, b, &needed, why);
         if (err_is_archived(e, why)) {
@@ -143,7 +143,7 @@ static enum err read_objects(struct verification *v, struct why *why)
                                    .objects = &v->objects,
                                    .metadata = v->metadata,
                                    .source = from_cluster,
-                                   .to = { v->store, v->backup->cluster },
+                                   .to = { v->store, v->backup->folder },
                                    .verify_percent = 100 };
     return objects_copy(&v->copying, why);
 }

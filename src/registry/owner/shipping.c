@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
-#include "pantera/base/release.h"
 #include "pantera/cluster/outbox.h"
+#include "pantera/meta/addition.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/repositories/storage_claim.h"
 #include "pantera/meta/setting.h"
@@ -44,7 +44,7 @@ bool shipping_is_on(const struct worker *w)
 {
     if (shipping_period_ms(w) > 0)
         return true;
-    return w->config->backup_automatic && meta_reader_schema(w->reader) > SCHEMA_FLOOR &&
+    return w->config->backup_automatic && meta_job_available(w->reader, "backup_setup") &&
            has_something_to_lose(w);
 }
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`pantera status` reports planted problems, and admits what it could not check."""
 import json
+import shutil
 
 import pytest
 
@@ -32,10 +33,11 @@ def test_states_follow_the_server(cli, server):
     assert states(cli).items() >= expected.items() and cli("status").count("\n") < 24
     cli("storage", "put", "safe", "type=fs", f"path={cli.home}/safe")
     cli("backup", "create", "safe")
-    wait_until("the backup", lambda: states(cli)["backups"] == "ok")
+    assert "is on the same volume as the database" in cli("status")
     cli("repo", "create", "mirror", "file-proxy", "--remote", "http://127.0.0.1:1", "--no-test")
     server.admin().repo("GET", "/mirror/a")
-    cli.start("backup", "verify", "safe", "20200101T000000Z").communicate()
+    shutil.rmtree(f"{cli.home}/safe/backups")
+    cli.start("backup", "verify", "safe").communicate()
     cli("read-only", "on")
     expected |= {"backups": "failing", "writes": "warning", "repositories": "failing", "jobs": "failing"}
     wait_until("the planted problems", lambda: states(cli).items() >= expected.items())

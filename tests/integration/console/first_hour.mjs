@@ -58,7 +58,7 @@ async function repositories() {
   await inspect('repositories');
 
   await page.goto(`${home}/console/`);
-  await see('There is no backup');
+  await see('Your files have no backup');
   await page.getByRole('group', { name: /Chart of/ }).focus();
   await page.locator('.tip', { hasText: 'Cache hit rate' }).waitFor();
 }

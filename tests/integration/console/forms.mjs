@@ -182,7 +182,7 @@ async function backup() {
   await see('100%');
   await inspect('live-backup');
   await page.goto(`${home}/console/`);
-  await see('Backups are in the same storage location as repository files');
+  await see('is on the same volume as the database');
 }
 
 await run(async () => {

@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The console turns the continuous backup on, and shows its lag and its problems."""
+"""The console sets backups up, and shows the continuous backup's lag and its problems."""
+import pathlib
+
 import pytest
 
 from browser import use
 from pantera import wait_until
+from s3 import S3
 
 
 @pytest.mark.long
@@ -21,3 +24,16 @@ def test_lag_and_problem(make_node, tmp_path):
     wait_until("the log is found", lambda: admin.must("GET", "/backups/continuous")["state"] == "foreign_log")
     problem = admin.must("GET", "/backups/continuous")["problem"]
     use("continuous", [second], tmp_path / "second", problem=problem)
+
+
+@pytest.mark.long
+def test_one_form_sets_backups_up(make_node, tmp_path):
+    node = make_node(env={"PANTERA_BACKUP_AUTOMATIC": "true"})
+    node.admin().put("/files/one", b"1")
+    service = S3(tmp_path / "s3")
+    try:
+        use("backup_setup", [node], tmp_path / "flow", endpoint=service.endpoint, bucket=service.bucket,
+            id=service.values["S3_ACCESS_KEY"], secret=service.values["S3_SECRET_KEY"],
+            key=pathlib.Path(node.data, "cluster.key").read_text(encoding="ascii"))
+    finally:
+        service.stop()

@@ -49,7 +49,7 @@ def test_purged_files_and_cleared_caches_leave_the_storage(make_node, tmp_path):
     folder = tmp_path / "storage"
     operator = Operator(make_node(on_folder(folder), DEFAULTS))
     with contextlib.closing(Upstream()) as upstream:
-        upstream.files["/cached"] = b"from upstream"
+        upstream.files["cached"] = b"from upstream"
         operator.run("repo", "create", "mirror", "file-proxy", "--remote", upstream.url)
         assert operator.serves("/mirror/cached", b"from upstream")
     operator.admin.put("/files/secret", b"leaked")

@@ -2,10 +2,12 @@
 /* The job `base` makes a base backup: a copy of the metadata, onto which a restore replays the shipped log.
  * It then deletes the bases and log segments ("pieces", log.h) that the retention period no longer needs. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/meta/backup.h"
+#include "pantera/meta/repositories/storage_key.h"
 #include "pantera/meta/time.h"
 #include "pantera/registry.h"
 #include "pantera/registry/shipping.h"
@@ -80,6 +82,48 @@ static enum err prune_before(struct job *j, struct blob_store *s, const char *st
     return e ? e : store_sift(j, s, line_folder(&line, folder), piece_is_needed, &index, why);
 }
 
+static bool is_same_line(const struct line *a, const struct line *b)
+{
+    return a->number == b->number && a->begun_ms == b->begun_ms && strcmp(a->cluster, b->cluster) == 0;
+}
+
+static enum err own_log_delete(struct job *j, struct blob_store *s, const struct lines *lines,
+                               struct why *why)
+{
+    struct catalog c;
+    enum err e = catalog_load_bases(j, s, &c, why);
+
+    e = e ? e : owner_await(j, DEFAULT_STORAGE, CLAIM_ARTIFACTS, why);
+    for (const struct backup_entry *b = c.entries; e == OK && b < c.entries + c.count; b++)
+        if (is_this_cluster(j, b->cluster))
+            e = backup_delete(j, s, b->name, why);
+    for (size_t i = 0; e == OK && i < lines->count; i++)
+        if (is_this_cluster(j, lines->all[i].cluster))
+            e = line_delete(j, s, &lines->all[i], why);
+    catalog_release(&c);
+    return e;
+}
+
+/* Every cluster begins its log in the default storage. Once the log has moved, and reaches back far enough,
+ * the first one would only keep purged data. The two storages may be names for one place. */
+static enum err first_log_prune(struct job *j, struct blob_store *in_use, struct why *why)
+{
+    struct blob_store *s = NULL;
+    struct lines lines = { .count = 0 };
+    struct line newest;
+    enum err e = line_newest(j, in_use, &newest, why);
+
+    if (e != OK || registry_store_open(&j->worker, DEFAULT_STORAGE, &s, why) != OK)
+        return e;
+    e = lines_load(j, s, &lines, why);
+    if (e == OK && lines_have_cluster(&lines, newest.cluster) &&
+        !is_same_line(&lines.all[lines.count - 1], &newest))
+        e = own_log_delete(j, s, &lines, why);
+    free(lines.all);
+    blob_store_close(s);
+    return e;
+}
+
 enum err bases_prune(struct job *j, struct blob_store *s, const char *storage, struct why *why)
 {
     struct catalog catalog;
@@ -93,6 +137,8 @@ enum err bases_prune(struct job *j, struct blob_store *s, const char *storage, s
         e = base_log_check(j, s, needed, why);
     if (needed && e == OK)
         e = prune_before(j, s, storage, &catalog, needed, why);
+    if (needed && e == OK && strcmp(storage, DEFAULT_STORAGE) != 0)
+        e = first_log_prune(j, s, why);
     catalog_release(&catalog);
     return pruning_end(j, e, why);
 }

@@ -553,6 +553,9 @@ enum err job_ship(struct job *j, struct why *why)
         ship_while_leading(&s, why);
     else
         warn_while_foreign(&s, why);
+    /* The last report must not pass for the state of another storage. */
+    if (cluster_is_leader(j->worker.cluster) && strcmp(shipping_storage(&j->worker), s.storage) != 0)
+        outbox_report(j->worker.cluster, &(struct shipping_report){ .state = SHIPPING_OFF });
     blob_store_close(s.store);
     return OK;
 }
