@@ -12,7 +12,7 @@
 #include "pantera/base/json.h"
 
 struct fold {
-    char mark[8];
+    [[gnu::nonstring]] char mark[8];
     struct span text;
 };
 static const struct fold blank = { .mark = "\0\377folded" };

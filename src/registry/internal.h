@@ -226,10 +226,10 @@ void reading_end(struct copy_reading *r); /* a zeroed one is fine */
 
 /* As registry_get_as. But if the object of a proxy's copy is missing from the store, the copy's
  * row is deleted, and then `lost` runs instead of a reply, unless the client has disconnected.
- * If the store of a proxy's copy fails, `unreachable` runs instead of a reply. */
+ * If the store of a proxy's copy fails, `store_down` runs instead of a reply. */
 struct get_otherwise {
     void (*lost)(struct http_request *req, void *arg);
-    void (*unreachable)(const struct why *why, void *arg);
+    void (*store_down)(const struct why *why, void *arg);
     void *arg;
 };
 bool get_or_otherwise(struct http_request *req, const struct repo *repo, const char *path,

@@ -23,7 +23,7 @@ static void segfault(void)
 
 static void loop(void)
 {
-    for (volatile unsigned turns = 0;; turns++)
+    for (;;)
         continue;
 }
 

@@ -127,8 +127,8 @@ static void get_fail(struct get *g, enum err e, const struct why *reason)
         log_warn("registry", "the download of '%s' was interrupted: %s", g->path, why_text(why, e));
         record_failure(g->req, e, why_text(why, e));
         http_reply_abort(g->req);
-    } else if (e == ERR_STORE_DOWN && g->copy_of && g->otherwise.unreachable) {
-        g->otherwise.unreachable(why, g->otherwise.arg);
+    } else if (e == ERR_STORE_DOWN && g->copy_of && g->otherwise.store_down) {
+        g->otherwise.store_down(why, g->otherwise.arg);
     } else {
         g->failed(g->req, e, why);
     }
