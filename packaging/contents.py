@@ -30,13 +30,24 @@ def read(path: str) -> bytes:
         return f.read()
 
 
+def packaged_file(link: str) -> str:
+    """The library behind a link. A newer compiler may have pointed Debian's link at its own version."""
+    target = os.path.realpath(link)
+    pattern = f"{os.path.dirname(target)}/{os.path.basename(link)}.*"
+    search = subprocess.run(["dpkg", "-S", pattern], capture_output=True, text=True, check=False)
+    packaged = [line.rpartition(": ")[2] for line in search.stdout.splitlines()]
+    return target if target in packaged or not packaged else max(packaged)
+
+
 def libraries() -> dict[str, str]:
     """{path below the root: file}: what the dynamic linker loads, by the name that it looks for."""
     found = {}
-    for line in run("ldd", BINARY).splitlines():
+    # A newer compiler's own libstdc++ may come first on this machine.
+    debian = f"LD_LIBRARY_PATH=/usr/lib/{platform.machine()}-linux-gnu"
+    for line in run("env", debian, "ldd", BINARY).splitlines():
         if match := re.match(r"\s*(?:\S+ => )?(/\S+) \(", line):
             path = match[1] if match[1].startswith("/usr/") else "/usr" + match[1]
-            found[path[1:]] = os.path.realpath(match[1])
+            found[path[1:]] = packaged_file(match[1])
         elif "not found" in line:
             sys.exit(f"{sys.argv[0]}:{line}")
     return found
