@@ -26,7 +26,7 @@ static const char *progress_text(struct cli *cli, const json_t *job)
             strbuf_printf(&text, "%s%s", comma, size);
         else if (json_is_integer(value))
             strbuf_printf(&text, "%s%s %lld", comma, name, (long long)json_integer_value(value));
-        else if (json_is_string(value))
+        else if (json_is_string(value) && strcmp(name, "compared_with") != 0)
             strbuf_printf(&text, "%s%s %s", comma, name, json_string_value(value));
         else if (strcmp(name, "warnings") == 0)
             strbuf_printf(&text, "%s%s %zu", comma, name, json_array_size(value));
@@ -79,12 +79,56 @@ static void result_line(const json_t *progress, char *text)
         puts(text);
 }
 
+static const char *examples_text(struct cli *cli, const json_t *repository)
+{
+    const json_t *examples = json_object_get(repository, "examples"), *name;
+    json_int_t count = json_integer_value(json_object_get(repository, "count"));
+    struct strbuf text = strbuf_in(&cli->arena);
+    size_t i;
+
+    strbuf_printf(&text, "%lld in %s:", count, json_get_text(repository, "name"));
+    json_array_foreach (examples, i, name)
+        strbuf_printf(&text, "%s %s", i ? "," : "", json_string_value(name));
+    if (count > (json_int_t)json_array_size(examples))
+        strbuf_printf(&text, " and %lld more", count - (json_int_t)json_array_size(examples));
+    return text.text;
+}
+
+static void difference_show(struct cli *cli, const json_t *progress, const char *kind, const char *title)
+{
+    const json_t *difference = json_object_get(json_object_get(progress, "differences"), kind), *repository;
+    json_int_t left = json_integer_value(json_object_get(difference, "count"));
+    struct arena *a = &cli->arena;
+    size_t i;
+
+    result_line(progress, arena_printf(a, "  %s: %lld", title, left));
+    json_array_foreach (json_object_get(difference, "repositories"), i, repository) {
+        result_line(progress, arena_printf(a, "    %s", examples_text(cli, repository)));
+        left -= json_integer_value(json_object_get(repository, "count"));
+    }
+    if (left)
+        result_line(progress, arena_printf(a, "    %lld in other repositories", left));
+}
+
+static void differences_show(struct cli *cli, const json_t *progress)
+{
+    const char *newest = json_string_at(progress, "compared_with");
+
+    if (!newest)
+        return;
+    result_line(progress, arena_printf(&cli->arena, "compared with %s:", newest));
+    difference_show(cli, progress, "lost_uploads", "uploads that are lost");
+    difference_show(cli, progress, "returning_deleted", "deleted versions that return");
+    difference_show(cli, progress, "returning_yanked", "yanked versions that return");
+}
+
 /* Shows which time a restore has reached, and what going back undoes. */
 static void reached_show(struct cli *cli, const json_t *progress)
 {
     const json_t *undone = json_object_get(progress, "undone"), *text;
     const char *reached = json_string_at(progress, "reached"), *gap = json_string_at(progress, "gap_until");
     const char *last_seen = json_string_at(progress, "last_seen");
+    const char *known_until = json_string_at(progress, "known_until");
     const char *effect = json_flag_at(progress, "reapplied") ? "reapplies" : "undoes";
     json_int_t count = json_integer_value(json_object_get(progress, "undone_count"));
     struct arena *a = &cli->arena;
@@ -98,6 +142,7 @@ static void reached_show(struct cli *cli, const json_t *progress)
     if (gap)
         result_line(progress,
                     arena_printf(a, "the backup log has no entries between the restore point and %s", gap));
+    differences_show(cli, progress);
     if (count)
         result_line(
             progress,
@@ -108,6 +153,13 @@ static void reached_show(struct cli *cli, const json_t *progress)
         result_line(progress, arena_printf(a, "  %s", json_string_value(text)));
     if (count > (json_int_t)json_array_size(undone))
         result_line(progress, arena_printf(a, "  see the leader's log for all %lld entries", count));
+    if (known_until)
+        result_line(
+            progress,
+            arena_printf(a,
+                         "the backups know nothing after %s: any later uploads are lost, and any later "
+                         "deletions, revocations and blocks are undone",
+                         known_until));
 }
 
 static int ended(struct cli *cli, const json_t *job)

@@ -67,6 +67,7 @@ struct copying {
     unsigned verify_percent, verify_folder;
     /* out */
     size_t lost_count;
+    int64_t planned_bytes; /* the space that the copies of a dry run would take in a folder */
     /* private */
     unsigned char *states; /* one for each record */
 };
@@ -75,6 +76,7 @@ struct copying {
  * copied_bytes, verified, replaced, left_to_upstream, percent. */
 enum err objects_copy(struct copying *c, struct why *why);
 bool copying_lost(const struct copying *c, const struct object_record *r);
+bool copying_left_to_upstream(const struct copying *c, const struct object_record *r);
 void copying_release(struct copying *c); /* after each objects_copy */
 
 #endif

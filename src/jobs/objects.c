@@ -17,8 +17,9 @@
 /* A verification goes on beyond its share of the folders until it has read this much, so that small
  * backups are verified as a whole each time. */
 enum { VERIFIED_BYTES_LEAST = 256 << 20, VERIFIED_OBJECTS_LEAST = 2000 };
+enum { BLOCK_BYTES = 4096 }; /* of a usual file system */
 
-enum state { GOOD, MISSING, DAMAGED, LOST };
+enum state { GOOD, MISSING, DAMAGED, LOST, LEFT_TO_UPSTREAM };
 
 struct pass {
     struct copying *copying;
@@ -61,6 +62,11 @@ bool copying_lost(const struct copying *c, const struct object_record *r)
     return *state_of(c, r) == LOST;
 }
 
+bool copying_left_to_upstream(const struct copying *c, const struct object_record *r)
+{
+    return *state_of(c, r) == LEFT_TO_UPSTREAM;
+}
+
 static void lose(struct copying *c, const struct object_record *r, const struct why *why)
 {
     char key[96];
@@ -71,6 +77,7 @@ static void lose(struct copying *c, const struct object_record *r, const struct 
         log_info("jobs", "%s: skipping object %s, which can be fetched or built again: %s", c->job->kind, key,
                  why->text);
         job_add(c->job, "left_to_upstream", 1);
+        *state_of(c, r) = LEFT_TO_UPSTREAM;
         return;
     }
     if (object_is_spare(c->metadata, key)) {
@@ -107,6 +114,7 @@ static enum err on_ended(struct transfers *all, const struct transfer *t, enum e
         lose(c, r, why);
     } else if (c->is_dry_run) {
         job_add(c->job, "to_copy", 1);
+        c->planned_bytes += (t->size / BLOCK_BYTES + 1) * BLOCK_BYTES;
     } else {
         if (*state_of(c, r) == DAMAGED) {
             log_warn("jobs", "%s: replaced the damaged copy %s", c->job->kind, t->to_key);

@@ -212,6 +212,16 @@ bool object_is_only_cached(struct meta_reader *r, const char *key)
     return !path_of_key(sql_read(r, PATH_OF_KEY("deleted_artifact", "")), NULL, key);
 }
 
+bool object_is_replaceable(struct meta_reader *r, const char *key)
+{
+    return sql_exists(r, "SELECT 1 FROM blob WHERE key = ? AND " IS_REPLACEABLE, key);
+}
+
+bool object_is_index(struct meta_reader *frozen, const char *key)
+{
+    return sql_exists(frozen, "SELECT 1 FROM blob WHERE key = ? AND " OF_INDEX, key);
+}
+
 /* Both give a row for each file with the object ?1, except for the copies in caches. */
 #define SPARE_IN_DELETED_REPOSITORY "k.repo_id NOT NULL AND " KEEPS_BY_DEFAULT("k")
 #define SPARENESS_OF_FILES                                                                                   \

@@ -7,7 +7,9 @@
 #include <string.h>
 
 #include "pantera/base/ids.h"
+#include "pantera/meta/backup.h"
 #include "pantera/meta/migrations.h"
+#include "storage/meta/artifacts/objects.h"
 #include "storage/meta/internal.h"
 #include "storage/meta/ops.h"
 
@@ -104,6 +106,18 @@ enum err replay_entry(struct replay *r, const struct log_entry *entry, struct wh
     if (connection_schema(c->db) >= SCHEMA_FLOOR)
         search_add_group(c);
     return OK;
+}
+
+void replay_evict(struct replay *r, const char *key, int64_t now_ms)
+{
+    struct txn t = { .connection = &r->connection, .now_ms = now_ms };
+
+    if (!r->connection.schema)
+        stand_ins_renew(&r->connection, connection_schema(r->connection.db));
+    arena_init(&t.arena);
+    if (object_is_replaceable(txn_reader(&t), key))
+        object_evict(&t, key);
+    arena_release(&t.arena);
 }
 
 void replay_close(struct replay *r)

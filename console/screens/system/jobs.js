@@ -58,6 +58,21 @@ function findings(progress) {
         h('ul', null, all.map((finding) => h('li', null, text(finding)))));
 }
 
+/**
+ * What a restore loses and brings back, by repository.
+ * @param {Json} progress
+ */
+const differences = (progress) =>
+    Object.entries(progress.differences ?? {})
+        .map(
+            ([kind, {count, repositories}]) => count > 0 &&
+                h('details', null, h('summary', null, `${t(`difference.${kind}`)}: ${number(count)}`),
+                  h('ul', null,
+                    repositories.map(
+                        (/** @type {Json} */ repo) =>
+                            h('li', null, `${repo.name} (${number(repo.count)}): ${repo.examples.join(', ')}`,
+                              repo.count > repo.examples.length && ', …')))));
+
 /** @type {(job: Json, reader: Reader) => HTMLElement} */
 function jobRow(job, reader) {
   const {progress = {}} = job;
@@ -69,7 +84,7 @@ function jobRow(job, reader) {
       h('div', {class: 'stack grow'}, h('strong', null, name),
         h('small', null, time(job.created), job.started_by && ` · ${t('by', {name: job.started_by})}`,
           summary(progress) && ` · ${summary(progress)}`),
-        job.message && h('span', {class: 'error'}, job.message), findings(progress)),
+        job.message && h('span', {class: 'error'}, job.message), differences(progress), findings(progress)),
       h('span', {class: 'stack meter job'}, h('span', null, tag(t(`state.${job.state}`), TONES[job.state])),
         h('span', {class: 'quiet'}, part !== null && percent(part)),
         progressBar(

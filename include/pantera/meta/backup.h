@@ -42,6 +42,9 @@ bool storage_is_named(struct meta_reader *r, const char *name); /* by a reposito
 bool storage_serves_undo(struct meta_reader *r, const char *name);
 /* Do only proxies and build caches have files with that object? It can be fetched or built again. */
 bool object_is_only_cached(struct meta_reader *r, const char *key);
+/* Can the object be fetched or built again, as OBJECTS_IRREPLACEABLE understands it? */
+bool object_is_replaceable(struct meta_reader *r, const char *key);
+bool object_is_index(struct meta_reader *frozen, const char *key); /* of a repository that exists */
 /* Apart from caches, is the object only there because of the default period of `keep_deleted`, or for a
  * deleted repository in a deleted storage location? Then its loss is no failure. */
 bool object_is_spare(struct meta_reader *r, const char *key);
@@ -63,6 +66,10 @@ enum err meta_restrictions_carry(const char *path, const char *newest_path, bool
 /* True if `newest_path` comes from a restore to a time before the state of `path`. Then it cannot tell what
  * became of the rows that were made in between. */
 bool meta_copies_have_forked(const char *path, const char *newest_path);
+/* Sets lost_uploads, returning_deleted and returning_yanked in `differences`, each to {count, repositories:
+ * [{name, count, examples}]}. They count the versions of hosted repositories, or files if those have none,
+ * and name only the first ones. NOT_IMPLEMENTED: a newer release has changed the tables. */
+enum err meta_files_compare(const char *path, const char *newest_path, json_t *differences, struct why *why);
 /* meta_restrictions_carry needs grants_are_lost (pantera/auth/loss.h). Set it before the cluster starts. */
 typedef bool meta_rights_lost(const json_t *before, const json_t *after);
 void meta_set_rights_lost(meta_rights_lost *judge);

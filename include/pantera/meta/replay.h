@@ -32,6 +32,9 @@ struct replay *replay_open(const char *path);
 /* Fails with DIGEST_MISMATCH if the rows do not fit, and with NOT_IMPLEMENTED if the migration is unknown.
  * The copy then has the state before this entry. */
 enum err replay_entry(struct replay *r, const struct log_entry *entry, struct why *why);
+/* Evicts the cached files with that object, if they can be fetched or built again. The copy must be migrated
+ * already. */
+void replay_evict(struct replay *r, const char *key, int64_t now_ms);
 void replay_close(struct replay *r);
 
 /* Migrates a backup's copy of the replica up to `schema`, as a leader would. Call it before anything reads

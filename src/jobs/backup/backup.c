@@ -106,30 +106,24 @@ static enum err upload(struct backup *b, int fd, int64_t size, const char *suffi
     return e;
 }
 
-/* The WAL grows while the replica's own file is held, so the slow steps use a second file, without a name.
- * Returns its descriptor and a reader of it. -1: the data folder has no room. */
-static int duplicate_replica(struct job *j, const struct meta_copy *copy, struct meta_reader **ret)
+int replica_duplicate(struct job *j, const struct meta_copy *copy, const char *path)
 {
-    const char *path = arena_printf(&j->arena, "%s/%s.db", cluster_data_dir(j->worker.cluster), j->kind);
     struct transfer t = TRANSFER_INIT;
     uint64_t free_bytes, size_bytes;
     struct why why;
 
     unlink(path); /* a killed process may have left it */
+    unlink(arena_printf(&j->arena, "%s-wal", path));
     if (!disk_home(&free_bytes, &size_bytes) || free_bytes < copy->size_bytes + 2 * (uint64_t)DISK_RESERVE)
         return -1;
     t.from_fd = copy->fd;
     t.size = (int64_t)copy->size_bytes;
     t.to_fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (t.to_fd < 0)
-        return -1;
-    bool whole = transfer_run(j, &t, &why) == OK && fdatasync(t.to_fd) == 0;
-    if (whole)
-        *ret = meta_frozen_open(path);
-    else
-        close(t.to_fd);
+    if (t.to_fd < 0 || (transfer_run(j, &t, &why) == OK && fdatasync(t.to_fd) == 0))
+        return t.to_fd;
+    close(t.to_fd);
     unlink(path);
-    return whole ? t.to_fd : -1;
+    return -1;
 }
 
 /* A base needs no objects, because the collector keeps those of the whole period. */
@@ -185,8 +179,12 @@ static enum err copy_metadata(struct backup *b, int list_fd, struct why *why)
     /* Taken after the copy, so a file cluster.key with this key also has every key that the copy needs. */
     json_object_set_new(b->manifest, "key", json_string(cluster_seal_key(cluster)->id));
     struct meta_reader *frozen = NULL;
-    int duplicate = duplicate_replica(b->job, &copy, &frozen);
+    /* The WAL grows while the replica's own file is held, so the slow steps use a second file. */
+    const char *path = arena_printf(&b->job->arena, "%s/%s.db", cluster_data_dir(cluster), b->job->kind);
+    int duplicate = replica_duplicate(b->job, &copy, path);
     if (duplicate >= 0) {
+        frozen = meta_frozen_open(path);
+        unlink(path);
         meta_copy_close(&copy);
     } else {
         log_warn("jobs", "backup: cannot make a temporary copy of the database in the data folder, so the "

@@ -25,6 +25,8 @@ enum { BACKUP_FORMAT = 1 };
 struct line;
 /* Writes a backup as the job's arguments say. With a line, it is a base of that line and has no objects. */
 enum err backup_make(struct job *j, const struct line *line, struct why *why);
+/* Writes the copy into a file, and returns its descriptor. -1: the data folder has no room. */
+int replica_duplicate(struct job *j, const struct meta_copy *copy, const char *path);
 
 /* --- backup_read.c --- */
 /* Waits for catalog_read, and warns of archived backups. Release the catalog always. */

@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #include "pantera/base/clock.h"
-#include "pantera/base/ids.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/cluster/key.h"
@@ -25,6 +24,7 @@
 #include "src/jobs/backup/object_sources.h"
 #include "src/jobs/backup/storage_map.h"
 
+enum { LOG_WAIT_MS = 30000, LOG_LOOK_MS = 50 };
 enum { SEEN_MS = 1500 }; /* so that a client that waits learns that the restart is near */
 
 struct restore {
@@ -42,6 +42,7 @@ struct restore {
     struct object_sources sources;
     struct equal_copies equal_copies;
     struct copying copying;
+    bool *is_left_to_upstream; /* one for each of `objects` */
     bool keep_storages, without_secrets, is_dry_run;
     bool is_preview; /* a dry run on a cluster that is not about to be replaced */
     int64_t started_ms;
@@ -276,18 +277,36 @@ static enum err from_sources(struct copying *c, const struct object_record *reco
     return e ? e : equal_copies_find(&r->equal_copies, record, t, why);
 }
 
-/* A dry run copies nothing, so this shows whether the real run could write. */
-static enum err writing_test(struct restore *r, const struct storage_place *to, struct why *why)
+/* A dry run copies nothing, so this shows whether the real run could write. Only folders know their room. */
+static enum err target_test(struct restore *r, const struct storage_place *to, struct why *why)
 {
-    struct why ignored;
-    char name[33];
+    int64_t bytes = r->copying.planned_bytes;
 
-    random_hex(name, 16);
-    const char *key = arena_printf(&r->job->arena, "tests/%s", name);
-    enum err e = store_write(r->job, to->store, key, "", 0, why);
-    if (e == OK)
-        (void)store_delete(r->job, to->store, key, &ignored);
-    return storage_place_fail(to, e, why);
+    if (blob_room(to->store, bytes, why) != OK)
+        return fail(why, ERR_NO_SPACE,
+                    "storage '%.60s' is too small: the restore needs %lld MiB of free space there, besides a "
+                    "reserve. Enlarge its volume, or choose another one",
+                    to->name, (long long)((bytes + MIB(1) - 1) / MIB(1)));
+    return storage_place_fail(to, store_write_test(r->job, to->store, why), why);
+}
+
+/* Unless a period is set, the collector keeps no replaced index for an earlier state. */
+static void missing_objects_review(struct restore *r)
+{
+    bool has_lost_index = false;
+    char key[96];
+
+    for (size_t i = 0; i < r->objects.count; i++) {
+        const struct object_record *record = &r->objects.records[i];
+        r->is_left_to_upstream[i] |= copying_left_to_upstream(&r->copying, record);
+        if (has_lost_index || !copying_lost(&r->copying, record))
+            continue;
+        place_key(&(struct place){ NULL, NULL }, record->id, key);
+        has_lost_index = object_is_index(r->metadata, key);
+    }
+    if (has_lost_index)
+        job_warn(r->job, "some package indexes are missing. After the restore, rebuild them from the files "
+                         "with `pantera check --quick --repair`");
 }
 
 /* A folder without `blobs/` counts as not mounted, which would stop the repair of the missing objects. */
@@ -318,9 +337,11 @@ static enum err copy_into(struct restore *r, struct storage_place *to, uint32_t 
                                    .one_store = r->keep_storages,
                                    .store_index = store_index };
     e = objects_copy(&r->copying, why);
+    if (e == OK)
+        missing_objects_review(r);
     copying_release(&r->copying);
-    if (e == OK && !r->is_preview && json_object_get(r->job->progress, "to_copy"))
-        e = writing_test(r, to, why);
+    if (e == OK && !r->is_preview && r->copying.planned_bytes)
+        e = target_test(r, to, why);
     bool has_copied_none = r->objects.count && !json_object_get(r->job->progress, "copied");
     if (e == OK && has_copied_none && !r->is_dry_run && !r->keep_storages)
         e = objects_folder_make(r, to, why);
@@ -379,6 +400,7 @@ static enum err restore_storages(struct restore *r, struct why *why)
                                    .keeps_storages = r->keep_storages };
     enum err e = object_list_make(r->job, r->metadata, OBJECTS_ALL, fd, &r->objects, &r->stores, why);
     close(fd);
+    r->is_left_to_upstream = arena_alloc(&r->job->arena, r->objects.count + 1);
     e = e ? e : storage_map_make(&r->map, why);
     if (e == OK && !r->is_preview)
         e = first_cluster_watch(&r->map, why);
@@ -393,10 +415,48 @@ static enum err restore_storages(struct restore *r, struct why *why)
     return e;
 }
 
+/* The restored cluster would report cached files without an object as damage. */
+static enum err caches_evict(struct restore *r, struct why *why)
+{
+    enum err e = OK;
+    char key[96];
+
+    if (!json_object_get(r->job->progress, "left_to_upstream"))
+        return OK;
+    struct replay *copy = replay_open(r->path);
+    for (size_t i = 0; e == OK && i < r->objects.count; i++) {
+        if (!r->is_left_to_upstream[i])
+            continue;
+        place_key(&(struct place){ NULL, NULL }, r->objects.records[i].id, key);
+        replay_evict(copy, key, clock_wall_ms());
+        e = job_step(r->job, why);
+    }
+    replay_close(copy);
+    return e;
+}
+
+/* The collector has been held since the start, but may have deleted the objects of any earlier state. */
+static enum err own_log_await(struct restore *r, struct why *why)
+{
+    struct shipping_report now;
+    enum err e = OK;
+
+    for (unsigned waited_ms = 0; e == OK && waited_ms < LOG_WAIT_MS; waited_ms += LOG_LOOK_MS) {
+        outbox_status(r->job->worker.cluster, &now);
+        if (now.state != SHIPPING_WORKS || !now.unsafe_since_ms || now.unsafe_since_ms > r->started_ms)
+            break;
+        job_pause(r->job, LOG_LOOK_MS);
+        e = job_step(r->job, why);
+    }
+    return e;
+}
+
 static enum err restore(struct restore *r, struct why *why)
 {
     enum err e = read_keys(r, why);
 
+    if (e == OK && r->is_dry_run)
+        e = own_log_await(r, why);
     e = e ? e : choose(r, why);
     if (e == OK && !r->keep_storages && !r->is_preview)
         e = copying_check(r, why);
@@ -409,7 +469,8 @@ static enum err restore(struct restore *r, struct why *why)
     if (e || r->is_dry_run)
         return e;
     json_object_set_new(r->job->progress, "copy", json_boolean(!r->map.is_in_place));
-    e = prepare(r, storage_map_changes(&r->map), why);
+    e = caches_evict(r, why);
+    e = e ? e : prepare(r, storage_map_changes(&r->map), why);
     if (e)
         return e;
     /* A client loses its session with the restart, so it must learn the result now. */
@@ -431,7 +492,6 @@ enum err job_restore(struct job *j, struct why *why)
     struct restore r = { .job = j,
                          .sources = { .job = j },
                          .is_dry_run = json_flag_at(j->args, "dry_run"),
-                         .started_ms = clock_wall_ms(),
                          .keep_storages = json_is_true(json_object_get(j->args, "keep_storages")),
                          .without_secrets = json_is_true(json_object_get(j->args, "without_secrets")) };
     const char *storage = json_string_value(json_object_get(j->args, "storage"));
@@ -444,7 +504,10 @@ enum err job_restore(struct job *j, struct why *why)
     json_object_clear(j->progress);
     snprintf(r.path, sizeof r.path, "%s/" CLUSTER_RESTORED, cluster_data_dir(j->worker.cluster));
     e = e ? e : registry_store_open(&j->worker, storage ? storage : "", &r.source, why);
+    registry_gc_hold(true); /* A dry run may read the objects of this very cluster. */
+    r.started_ms = clock_wall_ms();
     e = e ? e : restore(&r, why);
+    registry_gc_hold(false);
     storage_map_release(&r.map);
     object_list_close(&r.objects);
     blob_store_close(r.source);

@@ -3,6 +3,7 @@
  * (pantera/meta/artifacts/eviction.h). */
 #include "pantera/meta/artifacts/eviction.h"
 
+#include "pantera/base/json.h"
 #include "pantera/meta/artifacts/build_cache.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/fleet/need.h"
@@ -178,6 +179,40 @@ static bool lists_editions(struct txn *t, int64_t repo_id, const char *path)
 }
 
 /* The policy still needs the release date and the digests of a package's file, and its cooldown rows. */
+static bool copy_drop(struct txn *t, const json_t *copy, bool hidden)
+{
+    int64_t repo_id = arg_int(copy, "repo_id", 0);
+    const char *path = arg_text(copy, "path");
+
+    digests_keep(t, repo_id, path);
+    served_entry_delete(t, repo_id, path);
+    if (op_artifact_delete(t, copy, NULL, NULL) != OK)
+        return false;
+    if (repository_is_build_cache(txn_reader(t), repo_id)) /* Most of its keys never come back. */
+        check(sql_run(t, "DELETE FROM download WHERE repo_id = ? AND path = ?", repo_id, path) == OK);
+    if (!lists_editions(t, repo_id, path))
+        check(!sql_run(t, "DELETE FROM upstream WHERE repo_id = ? AND path = ? AND (? OR released_ms = 0)",
+                       repo_id, path, hidden));
+    return true;
+}
+
+void object_evict(struct txn *t, const char *key)
+{
+    json_t *copies = json_in(txn_arena(t), json_array()), *copy;
+    struct sql *q = sql_query(t,
+                              "SELECT a.repo_id, a.path, a.doc IS NULL FROM blob b "
+                              "CROSS JOIN artifact a ON a.blob_id = b.id WHERE b.key = ?",
+                              key);
+    size_t i;
+
+    while (sql_row(q))
+        json_array_append_new(copies, json_pack("{s:I, s:s, s:b}", "repo_id", (json_int_t)sql_int(q, 0),
+                                                "path", sql_str(q, 1, NULL), "hidden", (int)sql_int(q, 2)));
+    sql_end(q);
+    json_array_foreach (copies, i, copy)
+        (void)copy_drop(t, copy, json_flag_at(copy, "hidden"));
+}
+
 static bool copy_evict(struct txn *t, const json_t *copy, int64_t *evicted_bytes)
 {
     int64_t repo_id = arg_int(copy, "repo_id", 0);
@@ -193,17 +228,8 @@ static bool copy_evict(struct txn *t, const json_t *copy, int64_t *evicted_bytes
     int64_t size = unused ? sql_int(q, 2) : 0;
     sql_end(q);
     if (!unused || read_only_refuses(t, repo_id, NULL) ||
-        needed_image_refuses(t, repo_id, path, NEED_REPORTED, NULL) != OK)
+        needed_image_refuses(t, repo_id, path, NEED_REPORTED, NULL) != OK || !copy_drop(t, copy, hidden))
         return false;
-    digests_keep(t, repo_id, path);
-    served_entry_delete(t, repo_id, path);
-    if (op_artifact_delete(t, copy, NULL, NULL) != OK)
-        return false;
-    if (repository_is_build_cache(txn_reader(t), repo_id)) /* Most of its keys never come back. */
-        check(sql_run(t, "DELETE FROM download WHERE repo_id = ? AND path = ?", repo_id, path) == OK);
-    if (!lists_editions(t, repo_id, path))
-        check(!sql_run(t, "DELETE FROM upstream WHERE repo_id = ? AND path = ? AND (? OR released_ms = 0)",
-                       repo_id, path, hidden));
     *evicted_bytes += size;
     return true;
 }

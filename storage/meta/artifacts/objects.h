@@ -78,6 +78,8 @@ bool path_duplicate(struct txn *t, int64_t repo_id, const char *from, const char
 enum err session_begin_end(struct txn *t, const char *id, struct why *why);
 void session_finish_end(struct txn *t, const char *id);
 bool session_in_store(struct txn *t, const char *store);
+/* eviction.c: evicts all files with that object, which must be copies in caches. */
+void object_evict(struct txn *t, const char *key);
 /* served.c. `served`: {scope, entry}, or NULL. */
 void served_entry_put(struct txn *t, int64_t repo_id, const char *path, const json_t *served);
 void served_entry_delete(struct txn *t, int64_t repo_id, const char *path);

@@ -8,9 +8,11 @@
  * report the same. */
 #include "pantera/base/text.h"
 #include "pantera/meta/backup.h"
+#include "pantera/meta/migrations.h"
 #include "pantera/meta/repositories/format.h"
 #include "storage/meta/accounts/admin.h"
 #include "storage/meta/ops.h"
+#include "storage/meta/restrictions/copies.h"
 #include "storage/meta/restrictions/rights.h"
 
 enum { STATEMENTS_MAX = 5, NO_FORK = -1 };
@@ -34,7 +36,7 @@ struct rule_run {
     sqlite3_stmt *found, *apply[STATEMENTS_MAX];
 };
 
-static enum err comparison_failed(sqlite3 *db, const char *subject, struct why *why)
+enum err comparison_failed(sqlite3 *db, const char *subject, struct why *why)
 {
     return fail(why, ERR_IO, "cannot list the later changes that this restore would undo (%s): %.200s",
                 subject, sqlite3_errmsg(db));
@@ -111,6 +113,11 @@ static bool rule_prepare(struct rule_run *run)
     return sqlite3_prepare_v2(run->db, query, -1, &run->found, NULL) == SQLITE_OK;
 }
 
+static bool newest_is_from_newer_release(struct txn *t)
+{
+    return sql_number(t, "SELECT value FROM newest.local_state WHERE name = 'schema'") > meta_schema_known();
+}
+
 static enum err rule_carry(struct txn *t, const struct restriction_rule *rule, json_t *undone,
                            struct why *why)
 {
@@ -118,6 +125,12 @@ static enum err rule_carry(struct txn *t, const struct restriction_rule *rule, j
     int status = rule_prepare(&run) ? sqlite3_step(run.found) : SQLITE_ERROR;
     enum err e = OK;
 
+    if (!run.found && newest_is_from_newer_release(t)) {
+        json_array_append_new(undone, json_sprintf("any change to the table '%s'; this cannot be reapplied, "
+                                                   "because a newer release has changed that table",
+                                                   rule->table));
+        status = SQLITE_DONE;
+    }
     for (; status == SQLITE_ROW && e == OK; status = sqlite3_step(run.found))
         e = restriction_carry(&run, undone, why);
     if (e == OK && status != SQLITE_DONE)
@@ -163,7 +176,7 @@ static int64_t fork_time(struct txn *t)
     return fork_ms;
 }
 
-static enum err copies_open(struct txn *t, const char *path, const char *newest_path, struct why *why)
+enum err copies_open(struct txn *t, const char *path, const char *newest_path, struct why *why)
 {
     struct arena *a = txn_arena(t);
     const char *attach = arena_printf(a, "ATTACH 'file:%s?immutable=1&mode=ro' AS newest",

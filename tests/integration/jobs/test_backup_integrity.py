@@ -275,7 +275,7 @@ def test_alerts_about_jobs(tmp_path):
               for job, values in (("good", never), ("bad", always))]
     given += [series(job, "retention_configured", always) for job in ("good", "bad", "restored")]
     given += [series(job, "deletions_held", never) for job in ("good", "bad")]
-    given += [series("restored", "deletions_held", always)]
+    given += [series("restored", "deletions_held", always), series("restored", "backup_good", never)]
     given += [series("restored", success, never, kind=kind) for kind in ("backup", "check", "retention")]
     firing = [("JobFailed", "bad"), ("BackupOld", "bad"), ("RetentionOld", "bad"),
               ("BackupMissing", "restored"), ("DeletionsHeld", "restored")]

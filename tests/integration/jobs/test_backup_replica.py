@@ -68,9 +68,9 @@ def test_a_missing_copy_of_a_proxy_is_no_loss(make_site):
         site.admin.put("/files/shared", b"shared")
         site.back_up(metadata_only=True)
         site.node.kill()
-        objects(site.node.data, b"evicted")[0].unlink()
         new = make_site()
         new.restore(site, "--keep-storages")
+        objects(site.node.data, b"evicted")[0].unlink()
         new.back_up()
         assert new.verify()["progress"]["left_to_upstream"] == 1
         assert all(new.listed().values())

@@ -85,7 +85,8 @@ def go_back(new, first, time, *options):
     key_file = first.backups.parent / "saved.key"
     key_file.write_text(first.key(), encoding="ascii")
     out = new.cli()("backup", "restore", "backups", "--time", time, "--key-file", str(key_file), *options)
-    return [line.strip() for line in out.splitlines() if line.startswith("  ")]
+    listed = out.partition("made after the restore point:")[2]
+    return [line.strip() for line in listed.splitlines() if line.startswith("  ")]
 
 
 def test_restrictions_are_listed_and_applied_again(incident, make_node):

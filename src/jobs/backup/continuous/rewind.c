@@ -6,28 +6,28 @@
  *   1. rewind_choose picks the backup: by its name, by a time, or else the one that leads to the newest
  *      state.
  *   2. rewind_build fetches its metadata. For a base, wanted_replay applies the log up to the wanted time.
- *   3. If that is not the newest state, compare_with_newest builds the newest one too. The comparison
- *      shows which revocations and blocks the restore would undo, and applies them again unless `reapply`
- *      is false. */
+ *   3. later.c compares the result with the newer states of the registry. */
 #include "src/jobs/backup/continuous/rewind.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
-#include "pantera/base/log.h"
 #include "pantera/meta/backup.h"
-
-#define NEWEST INT64_MAX
-enum { UNDONE_NAMED = 1000 };
 
 /* False for the restoring cluster's own backups and log, unless the restore asks for them. */
 static bool cluster_is_eligible(const struct rewind *r, const char *cluster)
 {
     return r->of_this_cluster || !is_this_cluster(r->job, cluster);
+}
+
+int64_t backup_time_ms(const struct backup_entry *b)
+{
+    json_int_t named_ms = json_integer_value(json_object_get(b->manifest, "named_ms"));
+
+    return named_ms ? named_ms : rfc3339_ms(json_get_text(b->manifest, "made"));
 }
 
 /* --- choosing --- */
@@ -42,8 +42,7 @@ static bool base_is_better(const struct backup_entry *b, const struct backup_ent
     return base_is_before(than, b);
 }
 
-/* Returns the newest base that is not later than `until_ms`, or NULL. */
-static struct backup_entry *base_until(const struct rewind *r, int64_t until_ms)
+struct backup_entry *base_until(const struct rewind *r, int64_t until_ms)
 {
     struct backup_entry *found = NULL;
 
@@ -109,7 +108,7 @@ static enum err log_ends_before(const struct rewind *r, const struct backup_entr
 
 /* A backup that needs a newer key of the same origin counts too: the restore must ask for that key, and not
  * fall back to the outdated state of a predecessor. */
-static bool is_usable(const struct rewind *r, const struct backup_entry *b)
+bool backup_is_usable(const struct rewind *r, const struct backup_entry *b)
 {
     const char *oldest = json_string_at(b->manifest, "oldest_key");
 
@@ -125,7 +124,7 @@ static bool is_of_empty_cluster(const struct backup_entry *b)
     return json_flag_at(b->manifest, "empty");
 }
 
-static bool has_later_backup(const struct rewind *r, const struct backup_entry *b)
+bool has_later_backup(const struct rewind *r, const struct backup_entry *b)
 {
     for (const struct backup_entry *later = b + 1; later < r->catalog.entries + r->catalog.count; later++)
         if (!later->is_base && later->is_of_copy == b->is_of_copy && strcmp(later->cluster, b->cluster) == 0)
@@ -146,7 +145,7 @@ static const char *plain_newest(const struct rewind *r)
         if (!newest)
             newest = b;
         /* An older backup of the same cluster is no substitute for one that needs a newer key. */
-        if ((b->manifest && !is_usable(r, b)) || has_later_backup(r, b))
+        if ((b->manifest && !backup_is_usable(r, b)) || has_later_backup(r, b))
             continue;
         if (!is_of_empty_cluster(b))
             return b->name;
@@ -162,7 +161,7 @@ static const char *plain_newest(const struct rewind *r)
 static void other_clusters_warn(const struct rewind *r)
 {
     for (const struct backup_entry *b = r->catalog.entries; b < r->catalog.entries + r->catalog.count; b++) {
-        if (b == r->backup || b->is_base || !is_usable(r, b) || has_later_backup(r, b))
+        if (b == r->backup || b->is_base || !backup_is_usable(r, b) || has_later_backup(r, b))
             continue;
         if (b->is_of_copy || strcmp(b->cluster, r->backup->cluster) != 0)
             job_warn(r->job,
@@ -181,12 +180,12 @@ static enum err choose_newest(struct rewind *r, struct why *why)
     if (!base)
         return e;
     bool takes_plain =
-        e == OK && is_usable(r, r->backup) && !r->backup->is_of_copy && r->backup->db_bytes >= 0;
+        e == OK && backup_is_usable(r, r->backup) && !r->backup->is_of_copy && r->backup->db_bytes >= 0;
     e = OK;
     bool is_same_cluster = takes_plain && strcmp(base->cluster, r->backup->cluster) == 0;
-    if (takes_plain && !is_same_cluster && is_usable(r, base) && is_of_empty_cluster(r->backup))
+    if (takes_plain && !is_same_cluster && backup_is_usable(r, base) && is_of_empty_cluster(r->backup))
         takes_plain = false;
-    if (takes_plain && (is_usable(r, base) || is_same_cluster))
+    if (takes_plain && (backup_is_usable(r, base) || is_same_cluster))
         e = log_ends_before(r, base, r->backup, &takes_plain, why);
     if (!takes_plain)
         r->backup = base;
@@ -242,9 +241,8 @@ static enum err next_line_check(const struct rewind *r, const struct walk *w, st
     return OK;
 }
 
-/* The file has the base already. */
-static enum err log_replay(struct rewind *r, const struct backup_entry *base, int64_t until_ms,
-                           const char *path, struct walk *ret, struct why *why)
+enum err log_replay(struct rewind *r, const struct backup_entry *base, int64_t until_ms, const char *path,
+                    struct walk *ret, struct why *why)
 {
     *ret = (struct walk){ .job = r->job,
                           .store = r->store,
@@ -262,12 +260,12 @@ static enum err log_replay(struct rewind *r, const struct backup_entry *base, in
     return e || ret->has_later ? e : next_line_check(r, ret, why);
 }
 
-static bool is_fault_of_log(enum err e)
+bool is_fault_of_log(enum err e)
 {
     return err_is_loss(e) || e == ERR_FORBIDDEN || e == ERR_NOT_IMPLEMENTED;
 }
 
-static void note_time(struct job *j, const char *name, int64_t ms)
+void note_time(struct job *j, const char *name, int64_t ms)
 {
     char time[32];
 
@@ -276,7 +274,7 @@ static void note_time(struct job *j, const char *name, int64_t ms)
 
 /* Reports a loss if the cluster ran on without this log. If another storage has the newest state, and the
  * operator wants that one, the restore ends while the new cluster is still empty. */
-static enum err log_end_report(struct rewind *r, const struct walk *w, const char *path, struct why *why)
+enum err log_end_report(struct rewind *r, const struct walk *w, const char *path, struct why *why)
 {
     struct log_end end;
     char time[32];
@@ -297,6 +295,12 @@ static enum err log_end_report(struct rewind *r, const struct walk *w, const cha
     return OK;
 }
 
+static void reached_note(struct rewind *r, int64_t time_ms)
+{
+    r->known_ms = time_ms;
+    note_time(r->job, "reached", time_ms);
+}
+
 /* A fault ends the restore, unless the operator has asked for exactly the time up to which the log is
  * whole. */
 static enum err wanted_replay(struct rewind *r, const char *path, bool *ret_is_newest, struct why *why)
@@ -313,7 +317,7 @@ static enum err wanted_replay(struct rewind *r, const char *path, bool *ret_is_n
     if (e && reached_ms != r->until_ms)
         return fail(why, e, "%s. Nothing was changed; `--time %s` restores up to the last readable change",
                     cause.text, clock_rfc3339_ms(reached_ms, time));
-    note_time(r->job, "reached", reached_ms);
+    reached_note(r, reached_ms);
     job_note(r->job, "entry", (int64_t)w.at.index);
     job_note(r->job, "entries", (int64_t)w.entries);
     if (next && !w.has_later)
@@ -322,67 +326,9 @@ static enum err wanted_replay(struct rewind *r, const char *path, bool *ret_is_n
     return *ret_is_newest ? log_end_report(r, &w, path, why) : OK;
 }
 
-/* --- what going back undoes --- */
+/* --- building --- */
 
-/* The restored state, as it is compared with a later one. */
-struct comparison {
-    const char *path; /* of the restored metadata */
-    json_t *undone;   /* a text for each later revocation or block */
-    bool applies;     /* they are applied again, and not only reported */
-    bool has_forked;  /* the later state comes from a restore to an earlier time than this one */
-};
-
-/* Two comparisons can find the same. */
-static void undone_report(struct job *j, const struct comparison *c)
-{
-    json_t *named = json_array(), *seen = json_in(&j->arena, json_object()), *text;
-    size_t i;
-
-    json_array_foreach (c->undone, i, text) {
-        if (json_object_get(seen, json_string_value(text)))
-            continue;
-        json_object_set(seen, json_string_value(text), json_true());
-        log_info("jobs", "restore: found a change made after the restore point: %s", json_string_value(text));
-        if (json_array_size(named) < UNDONE_NAMED)
-            json_array_append(named, text);
-    }
-    job_note(j, "undone_count", (int64_t)json_object_size(seen));
-    json_object_set_new(j->progress, "undone", named);
-    json_object_set_new(j->progress, "reapplied", json_boolean(c->applies));
-}
-
-/* Going back is the way around a damaged log, so such damage is a loss here, and no reason to stop. */
-static enum err compare_with_time(struct rewind *r, int64_t until_ms, struct comparison *c, struct why *why)
-{
-    const char *later_path = arena_printf(&r->job->arena, "%s.newest", c->path);
-    const struct backup_entry *base = base_until(r, until_ms);
-    struct walk w;
-
-    /* An operator names an older base if a newer one is damaged. */
-    if (!base || (json_string_at(r->job->args, "backup") && r->backup->line == base->line))
-        base = r->backup;
-    enum err e = backup_metadata(r->job, r->store, base, later_path, why);
-    bool has_base = e == OK;
-    if (has_base)
-        e = log_replay(r, base, until_ms, later_path, &w, why);
-    if (e == OK && until_ms == NEWEST && r->backup->line)
-        e = log_end_report(r, &w, later_path, why);
-    if (is_fault_of_log(e)) {
-        job_lose(r->job, "the latest revocations and blocks (%s)", why->text);
-        e = OK;
-    }
-    if (e == OK && has_base) /* The rules name its tables as newest.TABLE, so stand-ins would not do. */
-        e = meta_copy_migrate(later_path, meta_schema_known(), why);
-    if (e == OK && has_base) {
-        c->has_forked = meta_copies_have_forked(c->path, later_path);
-        e = meta_restrictions_carry(c->path, later_path, c->applies, clock_wall_ms(), c->undone, why);
-    }
-    unlink(later_path);
-    return e;
-}
-
-/* Returns the first line of the cluster that followed that of the chosen backup, or NULL. */
-static const struct line *successor_line(const struct rewind *r)
+const struct line *successor_line(const struct rewind *r)
 {
     bool has_begun = r->backup->line != 0; /* A plain backup belongs to no line. */
 
@@ -393,23 +339,6 @@ static const struct line *successor_line(const struct rewind *r)
             return l;
     }
     return NULL;
-}
-
-/* If the successor went back even further, only the first cluster's last state has all its revocations. */
-static enum err compare_with_newest(struct rewind *r, const char *path, struct why *why)
-{
-    const struct line *successor = successor_line(r);
-    struct comparison c = { .path = path,
-                            .undone = json_in(&r->job->arena, json_array()),
-                            .applies = !json_is_false(json_object_get(r->job->args, "reapply")) };
-    enum err e = compare_with_time(r, NEWEST, &c, why);
-    const char *newest_key_id = r->key_id;
-
-    if (e == OK && c.has_forked && successor)
-        e = compare_with_time(r, successor->begun_ms - 1, &c, why);
-    r->key_id = newest_key_id;
-    undone_report(r->job, &c);
-    return e;
 }
 
 /* The missing part may still arrive, so only a named backup is restored without it. */
@@ -434,9 +363,8 @@ static enum err plain_is_newest(struct rewind *r, struct backup_entry *base, boo
 {
     struct backup_entry *plain = r->backup;
     enum err e = OK;
-    json_int_t named_ms = json_integer_value(json_object_get(plain->manifest, "named_ms"));
 
-    note_time(r->job, "reached", named_ms ? named_ms : rfc3339_ms(json_string_at(plain->manifest, "made")));
+    reached_note(r, backup_time_ms(plain));
     if (base && r->keys && (strcmp(base->cluster, plain->cluster) == 0 || successor_line(r)))
         e = log_ends_before(r, base, plain, ret, why);
     if (e == OK && *ret && r->keys)
@@ -462,15 +390,13 @@ enum err rewind_build(struct rewind *r, const char *path, struct why *why)
     } else if (r->keys) {
         e = wanted_replay(r, path, &is_newest, why);
     } else {
-        note_time(r->job, "reached", batch_id_time(r->backup->history.batch_id));
+        reached_note(r, batch_id_time(r->backup->history.batch_id));
         job_lose(r->job, "the changes after %s, because the log cannot be decrypted without cluster.key",
                  r->backup->name);
     }
     if (e == OK) /* The leader migrates further, unless the upgrade is on hold. */
         e = meta_copy_migrate(path, SCHEMA_FLOOR, why);
-    if (e || is_newest || !newest)
-        return e;
-    return compare_with_newest(r, path, why);
+    return e ? e : later_states_compare(r, path, newest && !is_newest, why);
 }
 
 void rewind_release(struct rewind *r)

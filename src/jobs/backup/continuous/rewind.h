@@ -21,11 +21,33 @@ struct rewind {
     int64_t log_end_ms;
     /* private */
     int64_t until_ms;
+    int64_t known_ms; /* the time of the newest state that the storage is known to have */
 };
 enum err rewind_choose(struct rewind *r, struct why *why);
 /* Writes the state into a file, and carries later revocations and blocks into it. Notes in the job's
- * progress: reached, entry, entries, gap_until, undone, undone_count, reapplied. */
+ * progress: reached, entry, entries, gap_until, and what later_states_compare notes. */
 enum err rewind_build(struct rewind *r, const char *path, struct why *why);
 void rewind_release(struct rewind *r);
+
+/* --- later.c --- */
+/* Notes in the job's progress: known_until, undone, undone_count, reapplied. If there is a later state, also
+ * compared_with, and differences as meta_files_compare gives them. */
+enum err later_states_compare(struct rewind *r, const char *path, bool has_later_log, struct why *why);
+
+/* --- what rewind.c offers to later.c --- */
+#define NEWEST INT64_MAX
+/* Returns the newest base that is not later than `until_ms`, or NULL. */
+struct backup_entry *base_until(const struct rewind *r, int64_t until_ms);
+/* Returns the first line of the cluster that followed that of the chosen backup, or NULL. */
+const struct line *successor_line(const struct rewind *r);
+int64_t backup_time_ms(const struct backup_entry *b); /* of a plain backup; 0: its manifest is unreadable */
+bool backup_is_usable(const struct rewind *r, const struct backup_entry *b);
+bool has_later_backup(const struct rewind *r, const struct backup_entry *b); /* of the same cluster */
+/* The file has the base already. */
+enum err log_replay(struct rewind *r, const struct backup_entry *base, int64_t until_ms, const char *path,
+                    struct walk *ret, struct why *why);
+enum err log_end_report(struct rewind *r, const struct walk *w, const char *path, struct why *why);
+bool is_fault_of_log(enum err e);
+void note_time(struct job *j, const char *name, int64_t ms);
 
 #endif
