@@ -215,7 +215,6 @@ static void cluster_metrics(struct scrape *s, struct cluster *cluster)
     metric_set(s, METRIC_CLUSTER_LAG_SECONDS, (double)f.lag_us / 1e6, NULL);
     metric_set(s, METRIC_CLUSTER_ROUND_TRIP_SECONDS, (double)f.round_trip_us / 1e6, NULL);
     metric_set(s, METRIC_CLUSTER_REMOTE, cluster_is_remote(cluster), NULL);
-    metric_set(s, METRIC_CLUSTER_KEY_FILE_INCOMPLETE, f.key_file_incomplete, NULL);
     metric_set(s, METRIC_REPLICA_DAMAGED, f.damaged, NULL);
     metric_set(s, METRIC_REPLICA_DISPUTED, f.disputed, NULL);
     metric_set(s, METRIC_REPLICA_COMPARED_ROWS_TOTAL, f.compared_rows, NULL);
@@ -307,6 +306,8 @@ static void metrics_collect(struct scrape *s, struct worker *w)
     duration_metrics(s);
     tls_each_certificate(certificate_metrics, s);
     cluster_metrics(s, w->cluster);
+    metric_set(s, METRIC_CLUSTER_KEY_FILE_INCOMPLETE,
+               (w->config->seal_key_file || w->config->key_secret_url) && !backup_key_is_kept(w), NULL);
     replica_metrics(s, w->reader);
     job_metrics(s, w->reader);
     periodic_metrics(s, w->reader);

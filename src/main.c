@@ -45,6 +45,7 @@
 #include "src/allow_upstreams.h"
 #include "src/cli/cli.h"
 #include "src/home_move.h"
+#include "src/key_secret.h"
 #include "src/manual.h"
 #include "src/print_key.h"
 #include "src/process.h"
@@ -70,7 +71,8 @@ struct program {
     struct config *config;
     const char *config_file; /* -f, or NULL */
     struct cluster *cluster;
-    struct scaler *scaler; /* or NULL */
+    struct scaler *scaler;         /* or NULL */
+    struct key_secret *key_secret; /* or NULL */
     struct tls_context *tls;
     struct listeners *workers[MOST_WORKERS];
     unsigned worker_count;
@@ -449,6 +451,7 @@ static void on_stop_signal(uv_signal_t *handle, int number)
     }
     p->stopping = true;
     uv_timer_stop(&p->ready);
+    key_secret_stop(p->key_secret);
     if (p->scaler)
         scaler_stop(p->scaler, shutdown_begin, p);
     else
@@ -492,6 +495,7 @@ static void on_refresh(uv_timer_t *timer)
 
 static void run_until_stopped(struct program *p)
 {
+    p->key_secret = key_secret_start(&p->loop, p->cluster, p->config);
     p->scaler = scaler_start(&p->loop, p->cluster, p->config);
     uv_timer_init(&p->loop.uv, &p->ready);
     uv_timer_start(&p->ready, on_ready_poll, 0, READY_POLL_MS);

@@ -1,7 +1,7 @@
 # Made by scripts/docs from values.schema.json.
 # The number of nodes. Changing it adds or removes cluster members.
 replicas: 3
-# Nodes read the number of pods from Kubernetes and adjust the cluster's membership to match, including after `helm rollback` and `kubectl scale`. If `false`, the chart creates no Role, and only `helm upgrade` changes the membership.
+# Nodes read the number of pods from Kubernetes and adjust the cluster's membership to match, including after `helm rollback` and `kubectl scale`. If `false`, the chart creates no Role. Then only `helm upgrade` changes the membership, and the nodes cannot save the cluster key in a secret.
 followScale: true
 # The address at which other nodes reach a pod, with `{id}` in place of its number. Set it if the cluster has a second region. Defaults to the pod's name in the headless service.
 nodeAddress: ""
@@ -122,19 +122,15 @@ monitoring:
   # The labels that your Prometheus uses to select monitors and rules.
   labels: {}
 clusterKey:
-  # A secret whose `cluster.key` holds the keys that encrypt secrets and backups. Keep a copy outside Kubernetes. By default, the nodes generate a key, which exists only on their volumes.
+  # A secret whose `cluster.key` holds the keys that encrypt secrets and backups. Keep a copy outside Kubernetes. By default, the nodes generate a key, and save it in the secret `RELEASE-pantera-cluster-key`.
   existingSecret: ""
 backup:
-  # Turns on the continuous backup, and sets how far back you can restore, for example `7d`. Set `clusterKey.existingSecret` too.
+  # Another bucket for daily backups and the continuous backup, such as `s3://acme-backups/pantera`, or the name of a storage location. A bucket gets the endpoint and credentials of `storage`. By default, only the database is backed up, beside the artifacts.
+  to: ""
+  # How far back in time you can restore, for example `7d`. By default, you can restore only the newest state.
   period: ""
-  # The Pantera storage location for the continuous backup. Defaults to the one that holds the artifacts.
+  # The Pantera storage location for the continuous backup, if you do not set `to`. Defaults to the one that holds the artifacts.
   continuousStorage: ""
-  # Creates a CronJob that backs up the cluster on this schedule, for example `0 3 * * *`.
-  schedule: ""
-  # The Pantera storage location for the CronJob's backups.
-  storage: "backups"
-  # How many of the CronJob's backups to keep.
-  keep: 14
 scan:
   # Creates a CronJob that runs `pantera scan` on this schedule, for example `0 * * * *`.
   schedule: ""
@@ -166,9 +162,9 @@ configuration:
   # A secret whose key `token` is an API token for the job. By default, the job uses the first administrator's password.
   existingSecret: ""
 jobs:
-  # A secret with the credential for the backup and resize jobs. Its key `token` needs at least 32 random characters. By default, the chart generates one, unless `admin.existingSecret` is set and the certificates are not `generated`.
+  # A secret with the credential for the resize job. Its key `token` needs at least 32 random characters. By default, the chart generates one, unless `admin.existingSecret` is set and the certificates are not `generated`.
   existingSecret: ""
-  # The resources for these jobs and for `helm test`. They only send requests, and the nodes do the actual work.
+  # The resources for the chart's jobs and for `helm test`. They only send requests, and the nodes do the actual work.
   resources: {"requests": {"cpu": "10m", "memory": "32Mi"}}
   # Defaults to the top-level `nodeSelector`.
   nodeSelector: {}

@@ -126,6 +126,7 @@ struct config {
     const char *maintenance_token; /* or NULL */
     bool upgrade_hold, cluster_remote;
     const char *scale_url, *scale_account, *scale_peer; /* PANTERA_NODE_SCALE_*, or NULL */
+    const char *key_secret_url;                         /* or NULL */
     const char *user_name, *user_pass;                  /* PANTERA_USER_NAME, PANTERA_USER_PASS, or NULL */
     const char *bootstrap_token;                        /* PANTERA_BOOTSTRAP_TOKEN, or NULL */
 };

@@ -126,6 +126,8 @@ static enum err check_cluster(const struct build *b, struct why *why)
         return fail(why, ERR_BAD_REQUEST,
                     "PANTERA_NODE_SCALE_URL: requires meta.cluster.listen, PANTERA_NODE_SCALE_ACCOUNT, and a "
                     "PANTERA_NODE_SCALE_PEER that contains {id}");
+    if (c->key_secret_url && !c->scale_account)
+        return fail(why, ERR_BAD_REQUEST, "PANTERA_NODE_KEY_SECRET_URL: requires PANTERA_NODE_SCALE_ACCOUNT");
     if (!c->cluster_listen) {
         if (c->cluster_remote)
             return fail(why, ERR_BAD_REQUEST, "%s: also requires meta.cluster.listen",

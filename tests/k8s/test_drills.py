@@ -40,6 +40,13 @@ class DrillOperator(Operator):
     def generated_secrets(self):
         return self.shell(f"kubectl get secret {NAME}-{{admin,jobs,authority}} -o jsonpath={{..data}}")
 
+    def own_keys(self):
+        command = "panterad -f /etc/pantera/pantera.yml --print-cluster-key"
+        return self.shell(f"kubectl exec {NAME}-1 -- {command}")
+
+    def saved_keys(self):
+        return self.shell(manual("Backups")[0], "cat cluster.key")
+
     def ask(self, words):
         return json.loads(self.shell(f"kubectl exec {NAME}-1 -- pantera {words} --json", check=False) or "{}")
 
@@ -124,8 +131,9 @@ def test_uninstall_and_install(site):
     kubectl("delete", "namespace", site.namespace)
     site.install(f"{UPGRADE} --create-namespace")
     assert "immutable" not in site.shell("helm get manifest registry")
-    before = site.generated_secrets()
+    before, keys = site.generated_secrets(), site.own_keys()
     site.shell(uninstall)
+    assert site.saved_keys() == keys
     assert "replicas=3 first" in site.refusal(f"{UPGRADE} --set replicas=1")
     site.shell(UPGRADE)
     site.assert_whole(3)
@@ -138,12 +146,17 @@ def test_rendering_again_and_again(site):
     make_secrets, apply = manual(RENDERING)
     site.add_values(yaml.safe_load(manual(RENDERING, "yaml")[0]))
     site.install(make_secrets, apply)
+    version = f"kubectl get secret {NAME}-cluster-key -o jsonpath={{..resourceVersion}}"
+    site.assert_whole(3)
+    assert site.saved_keys() == site.own_keys()
+    before = site.shell(version)
     for turn, count in enumerate((3, 1, 3)):
         document = {"repositories": {f"turn-{turn}": {"type": "file"}}}
         site.add_values({"replicas": count, "configuration": {"document": document}})
         site.shell(apply, f"kubectl wait --for=condition=complete job/{NAME}-apply --timeout=2m")
         site.assert_whole(count)
         assert f"turn-{turn}" in site.ask("config export")["repositories"]
+    assert site.shell(version) == before
 
 
 def test_rendering_cannot_replace_generated_secrets(site):
@@ -227,3 +240,37 @@ def test_the_chart_of_the_last_release(site):
                f"kubectl exec {NAME}-1 -- pantera cluster upgrade finalize")
     site.assert_whole(1)
     assert site.generated_secrets() == before
+
+
+def test_an_upgraded_cluster_keeps_its_key_and_survives_its_volumes(site):
+    """The last release's chart, with its defaults, leaves the key on the volumes."""
+    import_image(PANTERA_TEST_BINARY=PREVIOUS.program)
+    site.add_values({"backup": {}})
+    site.install(UPGRADE.replace("helm/pantera", chart_of(PREVIOUS.commit)))
+    keys = site.own_keys()
+    assert "backup.to=backups" in site.refusal(f"{UPGRADE} --reuse-values --set backup.schedule=@daily")
+    site.shell(f"{UPGRADE} --reuse-values")
+    site.assert_whole(3)
+    assert site.own_keys() == site.saved_keys() == keys
+
+    site.shell("kubectl delete pvc --all --wait=false", "kubectl delete pods --all --grace-period=1")
+    wait_until("the empty registry", lambda: site.ask("backup status").get("state") == "foreign_log")
+    site.shell(manual("Backups")[0], *manual("After losing all volumes")[1:])
+    site.assert_whole(3)
+
+
+def test_one_value_gives_rehearsed_backups(site):
+    """The test's server has one bucket, so they are not good."""
+    bucket = site.values["storage"]["bucket"]
+    site.add_values({"replicas": 1, "backup": {"to": f"s3://{bucket}/{site.namespace}-backups"}})
+    site.install(UPGRADE)
+    wait_until("the rehearsal", lambda: site.ask("backup status")["full_backups"]["last_rehearsal"])
+    status = site.ask("backup status")
+    assert (status["storage"], status["full_backups"]["state"]) == ("backups", "exposed")
+
+
+def test_an_own_key(site):
+    site.add_values({"replicas": 1, "clusterKey": {"existingSecret": "pantera-keys"}})
+    site.install(*manual("Providing your own key"), UPGRADE)
+    assert site.own_keys() == (site.folder / "cluster.key").read_text()
+    assert "cluster-key" not in site.shell("kubectl get secrets")

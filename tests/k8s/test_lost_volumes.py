@@ -1,18 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The bucket and the operator's files bring a registry back. The commands are read from the manual."""
+"""With the chart's defaults, the bucket and one secret bring a registry back.
+The commands are read from the manual."""
 import collections
 import json
 import subprocess
 import time
 from pathlib import Path
 
-import yaml
-
 from kubernetes_site import K8S, NAME, Operator, call, kubectl, manual, run, wait_until
 
 NAMESPACE = "lost"
 MAY_LOSE_SECONDS = 5
 WRITES = 600
+WRITER = {"name": "writer", "pass": "The-Writers-Password-1"}
 
 
 def read_writes(text):
@@ -24,11 +24,28 @@ class BackupOperator(Operator):
         command = f"kubectl exec {NAME}-1 -- pantera backup status --json"
         wait_until(state, lambda: json.loads(self.shell(command, check=False) or "{}").get("state") == state)
 
+    @property
+    def address(self):
+        return self.shell(f"kubectl get service {NAME} -o jsonpath={{.spec.clusterIP}}")
+
+    def api(self, path, body, *options):
+        """Tries again, because kube-proxy routes a service some time after its pods are ready."""
+        return run("curl", "-sSf", "--retry", "20", "--retry-delay", "1", "--retry-connrefused",
+                   f"http://{self.address}:8086/api/v1{path}", "--json", json.dumps(body), *options)
+
+    def token(self, account):
+        return json.loads(self.api("/auth/token", account))["token"]
+
+    def add_writer(self):
+        """The reset of the first administrator's password revokes that user's tokens."""
+        password = self.shell(f"kubectl get secret {NAME}-admin -o "
+                              "go-template='{{.data.password|base64decode}}'")
+        token = self.token({"name": "admin", "pass": password})
+        self.api(f"/users/{WRITER['name']}", {"pass": WRITER["pass"], "roles": ["admin"]},
+                 "-X", "PUT", "-H", f"Authorization: Bearer {token}")
+
     def writes_command(self, mode):
-        address = self.shell(f"kubectl get service {NAME} -o jsonpath={{.spec.clusterIP}}")
-        account = json.dumps({"name": "admin", "pass": (self.folder / "password").read_text()})
-        answer = run("curl", "-sSf", f"http://{address}:8086/api/v1/auth/token", "-d", account)
-        return ["python3", f"{K8S}/writes.py", mode, address, json.loads(answer)["token"]]
+        return ["python3", f"{K8S}/writes.py", mode, self.address, self.token(WRITER)]
 
     def freeze_under_load(self):
         """Returns the time. A frozen node ships nothing more, whereas a killed one would be restarted."""
@@ -60,12 +77,12 @@ def test_the_manual_brings_everything_back(values_file, tmp_path):
     values = json.loads(Path(values_file).read_text(encoding="utf-8"))
     values["storage"]["prefix"] = f"lost-{time.time_ns()}"
     values["configuration"] = {"document": {"repositories": {"builds": {"type": "file"}}}}
-    values |= yaml.safe_load(manual("Continuous backup", "yaml")[0])
     operator = BackupOperator(tmp_path, NAMESPACE, values)
-    install, *restore = manual("After losing all volumes")
-    change_secret, rotate = manual("Rotating the key")
+    install, restore, finish = manual("After losing all volumes")
+    save_key, = manual("Backups")
     kubectl("create", "namespace", NAMESPACE)
-    print(operator.shell(*manual("Continuous backup")))
+    print(operator.shell("helm install registry helm/pantera -f values.yaml --wait", save_key))
+    operator.add_writer()
     operator.wait_for_state("shipping")
 
     lost_at = operator.freeze_under_load()
@@ -73,17 +90,15 @@ def test_the_manual_brings_everything_back(values_file, tmp_path):
                    "kubectl delete pods --all --grace-period=1")
     kubectl("delete", "namespace", NAMESPACE)
     kubectl("create", "namespace", NAMESPACE)
-    print(operator.shell(install, *restore))
+    print(operator.shell(install, restore, *manual("After losing the password"), finish))
     operator.assert_writes_are_back(lost_at)
 
     operator.wait_for_state("shipping")
-    operator.shell(change_secret)
-    new_key = (tmp_path / "cluster.key").read_text().split()[0]
-    wait_until("the rotation", lambda: new_key in operator.shell(rotate, check=False))
+    operator.shell(*manual("Rotating the key"), "rm cluster.key")
     lost_at = operator.freeze_under_load()
     operator.shell("kubectl delete pvc --all --wait=false", "kubectl delete pods --all --grace-period=1")
     operator.wait_for_state("foreign_log")
-    print(operator.shell(*restore))
+    print(operator.shell(save_key, restore, finish))
     operator.assert_writes_are_back(lost_at)
     operator.wait_for_state("shipping")
     kubectl("delete", "namespace", NAMESPACE)

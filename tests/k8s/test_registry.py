@@ -70,20 +70,13 @@ def test_renewed_certificate(registry):
 
 
 def one_node(registry, release, chart=CHART, **more):
-    """Another installation, with a storage and a CronJob for backups."""
+    """Another installation."""
     with open(registry.values, encoding="utf-8") as f:
-        values = {**json.load(f), "replicas": 1, "backup": {"schedule": "0 3 29 2 *"}, **more}
-    s3 = values["storage"]
-    s3["prefix"] = release
+        values = {**json.load(f), "replicas": 1, **more}
+    values["storage"]["prefix"] = release
     with open(f"{STATE}/{release}.json", "w", encoding="utf-8") as f:
         json.dump(values, f)
-    other = Registry(f"{STATE}/{release}.json", release, chart)
-    api(other, "PUT", "/storages/backups", {
-        "type": "s3", "bucket": s3["bucket"], "region": s3["region"], "endpoint": s3["endpoint"],
-        "path-style": True, "prefix": f"{release}-backups",
-        "credentials": {"type": "basic", "accessKeyId": s3["accessKeyId"],
-                        "secretAccessKey": s3["secretAccessKey"]}})
-    return other
+    return Registry(f"{STATE}/{release}.json", release, chart)
 
 
 def api(registry, method, path, body):
@@ -97,20 +90,14 @@ def change_password(registry):
     api(registry, "POST", "/users/admin/password", {"old_pass": password, "new_pass": "Another-Password-2"})
 
 
-def back_up(registry):
-    kubectl("create", "job", "backup-now", f"--from=cronjob/{registry.name}-backup")
-    kubectl("wait", "--for=condition=complete", "job/backup-now", "--timeout=120s")
-    kubectl("delete", "job", "backup-now")
-
-
 def user_of(registry):
     field = "jsonpath={.spec.securityContext.runAsUser}"
     return int(kubectl("get", "pod", f"{registry.name}-1", "-o", field))
 
 
 def test_any_user_id_and_the_jobs_credential(registry):
-    """As in OpenShift: a user that the image does not know, in the group 0. Backups and resizing go on after
-    the first administrator's password has changed."""
+    """As in OpenShift: a user that the image does not know, in the group 0. Resizing goes on after the
+    first administrator's password has changed."""
     context = {"runAsUser": 1000730000, "runAsGroup": 0, "fsGroup": None}
     other = one_node(registry, "any", podSecurityContext=context)
     run("helm", "test", "any", "--timeout", "3m")
@@ -118,7 +105,6 @@ def test_any_user_id_and_the_jobs_credential(registry):
     change_password(other)
     other.upgrade("replicas=3", "test.roundTrip=false")
     run("helm", "test", "any", "--timeout", "3m")
-    back_up(other)
     other.uninstall()
 
 
@@ -130,9 +116,9 @@ def test_upgrade_from_an_older_chart(registry):
                      image={"pullPolicy": "Never", "tag": image.rpartition(":")[2]})
     change_password(other)
     other.chart = CHART
-    other.upgrade()
+    other.upgrade("test.roundTrip=false")
     assert user_of(other) == 10001
-    back_up(other)
+    run("helm", "test", "older", "--timeout", "3m")
     other.uninstall()
 
 

@@ -33,6 +33,10 @@ def test_lint_of_the_program():
     (["storag.bucket=x"], "storag"),
     ([], "storage.bucket"),
     (["backup.period=week", *S3], "period"),
+    (["backup.schedule=@daily", "backup.storage=far", *S3], "set backup.to=far"),
+    (["backup.storage=far", *S3], "set backup.to=far"),
+    (["backup.keep=30", *S3], "keep=30"),
+    (["backup.to=s3://far", "backup.continuousStorage=near", *S3], "backup.continuousStorage"),
     (["storage.type=fs"], "ReadWriteMany"),
     (["certificates.source=cert-manager", *S3], "certificates.issuer"),
     (["storage.type=azure", "storage.container=artifacts"], "storage.account"),
@@ -162,13 +166,26 @@ def test_only_a_cluster_takes_further_pods(render):
     assert settings(render(*S3))["cluster"]["advertise"].startswith("r-pantera-${PANTERA_CLUSTER_ID}.")
 
 
-def test_nodes_may_only_read_their_number(render):
+def test_nodes_may_only_read_their_number_and_save_their_key(render):
     objects = render(*S3, "serviceAccount.name=mine", "enabled=true")
     assert objects["Role/r-pantera-scale"]["rules"] == [{
         "apiGroups": ["apps"], "resources": ["statefulsets/scale"], "resourceNames": ["r-pantera"],
-        "verbs": ["get"]}]
+        "verbs": ["get"]}, {
+        "apiGroups": [""], "resources": ["secrets"], "resourceNames": ["r-pantera-cluster-key"],
+        "verbs": ["get", "patch"]}]
     assert [subject["name"] for subject in objects["RoleBinding/r-pantera-scale"]["subjects"]] == ["mine"]
-    assert not re.search("-scale|_SCALE_|serviceAccountToken", json.dumps(render(*S3, "followScale=false")))
+    without_role = json.dumps(render(*S3, "followScale=false"))
+    assert not re.search("-scale|_SCALE_|serviceAccountToken|cluster-key", without_role)
+
+
+def test_no_rendering_touches_the_saved_key(render):
+    objects = render(*S3)
+    secret = objects["Secret/r-pantera-cluster-key"]
+    assert set(secret) == {"apiVersion", "kind", "metadata"}
+    assert secret["metadata"]["annotations"] == {"helm.sh/resource-policy": "keep"}
+    assert variables_of(objects)["PANTERA_NODE_KEY_SECRET_URL"].endswith(
+        "/namespaces/default/secrets/r-pantera-cluster-key")
+    assert "r-pantera-cluster-key" not in json.dumps(render(*S3, "clusterKey.existingSecret=keys"))
 
 
 def test_nothing_random_can_be_replaced(render):
@@ -180,9 +197,9 @@ def test_nothing_random_can_be_replaced(render):
 
 
 def test_the_command_in_a_pod_asks_its_own_node(render):
-    urls = [v["value"] for pod in pods(render(*BACKUP)) for v in pod["containers"][0]["env"]
+    urls = [v["value"] for pod in pods(render(*S3)) for v in pod["containers"][0]["env"]
             if v["name"] == "PANTERA_URL"]
-    assert urls == ["http://127.0.0.1:8086", *["http://r-pantera.default.svc:8086"] * 2]
+    assert urls == ["http://127.0.0.1:8086", "http://r-pantera.default.svc:8086"]
 
 
 def test_every_option(render):
@@ -192,10 +209,10 @@ def test_every_option(render):
         "certificates.existingSecret=nodes", "tls.existingSecret=tls", "ingress.host=a.example",
         "httpRoute.host=b.example", "httpRoute.parentRefs[0].name=gate", "monitoring.serviceMonitor=true",
         "monitoring.prometheusRule=true", "monitoring.dashboard=true",
-        "backup.schedule=0 3 * * *", "settings.http_server.drain_timeout=5s",
+        "clusterKey.existingSecret=keys", "settings.http_server.drain_timeout=5s",
         "trustedProxies[0]=10.0.0.0/8")
     kinds = {name.split("/")[0] for name in objects}
-    assert {"Ingress", "HTTPRoute", "CronJob", "ServiceMonitor", "PrometheusRule", "NetworkPolicy",
+    assert {"Ingress", "HTTPRoute", "ServiceMonitor", "PrometheusRule", "NetworkPolicy",
             "PodDisruptionBudget"} <= kinds
     assert "Secret" not in kinds
     server = settings(objects)["http_server"]
@@ -239,10 +256,13 @@ def test_dashboard_is_complete():
 
 
 def pods(objects):
-    """The specifications of the pods of the nodes, the backup and the test."""
+    """The specifications of the pods of the nodes and the test."""
     return (objects["StatefulSet/r-pantera"]["spec"]["template"]["spec"],
-            objects["CronJob/r-pantera-backup"]["spec"]["jobTemplate"]["spec"]["template"]["spec"],
             objects["Pod/r-pantera-test"]["spec"])
+
+
+def variables_of(objects):
+    return {variable["name"]: variable.get("value") for variable in pods(objects)[0]["containers"][0]["env"]}
 
 
 def containers(pod):
@@ -256,29 +276,29 @@ def secrets_in(pod):
             if "secretKeyRef" in variable.get("valueFrom", {})}
 
 
-BACKUP = [*S3, "backup.schedule=0 3 * * *"]
 OWN_SECRETS = ["admin.existingSecret=boss", "certificates.source=existing", "certificates.existingSecret=n"]
 
 
 def test_no_fixed_user(render):
     """OpenShift refuses a pod that names a user or a group outside the project's range."""
-    assert {pod["securityContext"]["runAsUser"] for pod in pods(render(*BACKUP))} == {10001}
-    free = pods(render(*BACKUP, *(f"podSecurityContext.{key}=null"
+    assert {pod["securityContext"]["runAsUser"] for pod in pods(render(*S3))} == {10001}
+    free = pods(render(*S3, *(f"podSecurityContext.{key}=null"
                                   for key in ("runAsUser", "runAsGroup", "fsGroup"))))
     for pod in free:
         assert set(pod["securityContext"]) == {"runAsNonRoot", "fsGroupChangePolicy", "seccompProfile"}
         assert all(c["securityContext"]["readOnlyRootFilesystem"] for c in containers(pod))
     assert [v["secret"]["defaultMode"] for v in free[0]["volumes"] if "secret" in v] == [0o444]
-    assert [pod["securityContext"] for pod in pods(render(*BACKUP, "podSecurityContext=null"))] == [{}] * 3
+    assert [pod["securityContext"] for pod in pods(render(*S3, "podSecurityContext=null"))] == [{}] * 2
 
 
 def test_values_of_an_older_chart(render):
     """--reuse-values leaves the newer values out. The pods must keep their user, or lose their files."""
     newer = ["fullnameOverride", "affinity", "podSecurityContext", "securityContext", "jobs", "test",
              "image.digest", "httpRoute.timeouts", "httpRoute.backendAuthority", "clusterKey",
-             "backup.period", "backup.continuousStorage", "followScale", "storage.client", "storage.account",
-             "storage.container", "storage.accountKey", "hosting"]
-    old, new = pods(render(*BACKUP, *(f"{key}=null" for key in newer))), pods(render(*BACKUP))
+             "backup.to", "backup.period", "backup.continuousStorage", "followScale", "storage.client",
+             "storage.account", "storage.container", "storage.accountKey", "hosting"]
+    former = ["backup.schedule=", "backup.storage=backups", "backup.keep=14"]
+    old, new = pods(render(*S3, *former, *(f"{key}=null" for key in newer))), pods(render(*S3))
     assert old[0] == new[0] and secrets_in(old[1]) == secrets_in(new[1])
 
 
@@ -286,29 +306,31 @@ def test_values_of_an_older_chart(render):
                                           ("upgrade=null", False)])
 def test_upgrade_hold(render, value, holds):
     """After --reuse-values from 0.3.0, `upgrade` is missing."""
-    variables = pods(render(value, *BACKUP))[0]["containers"][0]["env"]
+    variables = pods(render(value, *S3))[0]["containers"][0]["env"]
     assert ({"name": "PANTERA_NODE_UPGRADE_HOLD", "value": "true"} in variables) == holds
 
 
-@pytest.mark.parametrize("values, storage", [([], "default"), (["backup.continuousStorage=far"], "far")])
-def test_continuous_backup(render, values, storage):
-    """Neither the defaults nor the shared file have these settings."""
-    plain = render(*BACKUP)
-    objects = render(*BACKUP, "backup.period=7d", "clusterKey.existingSecret=keys", *values)
+@pytest.mark.parametrize("value, variable", [
+    ("to=s3://far/away", "TO"), ("period=7d", "PERIOD"), ("continuousStorage=far", "STORAGE")])
+def test_backups(render, value, variable):
+    plain, objects = render(*S3), render(*S3, f"backup.{value}")
     assert settings(objects) == settings(plain)
-    pod, before = pods(objects)[0], pods(plain)[0]["containers"][0]["env"]
+    assert variables_of(objects) == variables_of(plain) | {f"PANTERA_BACKUP_{variable}": value.split("=")[1]}
+    assert not [name for name in variables_of(plain) if name.startswith("PANTERA_BACKUP")]
+
+
+def test_an_own_cluster_key(render):
+    objects = render(*S3, "clusterKey.existingSecret=keys")
+    pod = pods(objects)[0]
     container, = pod["containers"]
-    assert {v["name"]: v["value"] for v in container["env"] if v not in before} == {
-        "PANTERA_BACKUP_PERIOD": "7d", "PANTERA_BACKUP_STORAGE": storage,
-        "PANTERA_SECRETS_KEY_FILE": "/etc/pantera/keys/cluster.key"}
-    assert not [v for v in before if v["name"].startswith(("PANTERA_BACKUP", "PANTERA_SECRETS"))]
+    assert variables_of(objects)["PANTERA_SECRETS_KEY_FILE"] == "/etc/pantera/keys/cluster.key"
     assert {"name": "cluster-key", "mountPath": "/etc/pantera/keys"} in container["volumeMounts"]
     assert [v["secret"]["secretName"] for v in pod["volumes"] if v["name"] == "cluster-key"] == ["keys"]
 
 
 def test_placement(render):
     """Jobs run where the nodes do, unless they have values of their own."""
-    common = [*BACKUP, "nodeSelector.pool=registry", "tolerations[0].key=dedicated",
+    common = [*S3, "nodeSelector.pool=registry", "tolerations[0].key=dedicated",
               "affinity.nodeAffinity.x=1", "affinity.podAntiAffinity.y=2", "jobs.resources.limits.memory=1Gi"]
     nodes, *jobs = pods(render(*common))
     assert set(nodes["affinity"]) == {"nodeAffinity", "podAntiAffinity"}
@@ -316,17 +338,17 @@ def test_placement(render):
         assert (job["nodeSelector"], job["tolerations"]) == ({"pool": "registry"}, [{"key": "dedicated"}])
         assert job["affinity"] == {"nodeAffinity": {"x": 1}}
         assert all(c["resources"]["limits"] == {"memory": "1Gi"} for c in containers(job))
-    nodes, job, _ = pods(render(*common, "jobs.nodeSelector.pool=batch", "jobs.tolerations[0].key=spot",
-                                "jobs.affinity.podAffinity.z=3"))
+    nodes, job = pods(render(*common, "jobs.nodeSelector.pool=batch", "jobs.tolerations[0].key=spot",
+                             "jobs.affinity.podAffinity.z=3"))
     assert (job["nodeSelector"], job["tolerations"]) == ({"pool": "batch"}, [{"key": "spot"}])
     assert job["affinity"] == {"podAffinity": {"z": 3}} and nodes["nodeSelector"] == {"pool": "registry"}
 
 
 def test_digest_and_name(render, template):
     digest = "sha256:" + "a" * 64
-    images = {c["image"] for pod in pods(render(*BACKUP, f"image.digest={digest}")) for c in containers(pod)}
+    images = {c["image"] for pod in pods(render(*S3, f"image.digest={digest}")) for c in containers(pod)}
     assert images == {f"localhost/pantera@{digest}"}
-    objects = render(*BACKUP, "fullnameOverride=depot")
+    objects = render(*S3, "fullnameOverride=depot")
     assert all(name.split("/")[1].startswith("depot") for name in objects)
     assert "r-pantera" not in json.dumps(objects)
     for wrong in ("image.digest=abc", "fullnameOverride=Not_A_Name"):
@@ -366,17 +388,17 @@ def test_routes(render):
     ([], "r-pantera-jobs"), (["admin.existingSecret=boss"], "r-pantera-jobs"),
     ([*OWN_SECRETS, "jobs.existingSecret=mine"], "mine")])
 def test_jobs_have_their_own_credential(render, values, secret):
-    objects = render(*BACKUP, "test.roundTrip=false", *values)
+    objects = render(*S3, "test.roundTrip=false", *values)
     nodes, *jobs = pods(objects)
     assert secrets_in(nodes)["PANTERA_NODE_MAINTENANCE_TOKEN"] == secret
-    assert [secrets_in(job) for job in jobs] == [{"PANTERA_TOKEN": secret}] * 2
+    assert [secrets_in(job) for job in jobs] == [{"PANTERA_TOKEN": secret}]
     assert ("Secret/r-pantera-jobs" in objects) == (secret != "mine")
 
 
 def test_a_rendered_release_gets_no_random_token(render):
     """Argo CD would replace it at each sync, while the nodes keep the old one."""
-    assert render(*BACKUP, *OWN_SECRETS) == render(*BACKUP, *OWN_SECRETS)
-    assert set(secrets_in(pods(render(*BACKUP, *OWN_SECRETS))[1]).values()) == {"boss"}
+    assert render(*S3, *OWN_SECRETS) == render(*S3, *OWN_SECRETS)
+    assert set(secrets_in(pods(render(*S3, *OWN_SECRETS))[1]).values()) == {"boss"}
 
 
 def test_the_job_applies_the_document(render, make_node, tmp_path):

@@ -280,8 +280,8 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: meta.secrets.key_file is missing a key that is needed to restore backups"
-          description: "Add the output of `panterad --print-cluster-key` to the file or secret, and to your copy of it."
+          summary: "{{ $labels.instance }}: the key file or its secret is missing a key that is needed to restore backups"
+          description: "See the node's log. Add the output of `panterad --print-cluster-key` to the file or secret, and to your copy of it."
       - alert: PanteraCheckOld
         expr: time() - max by (job) (pantera_job_last_success_timestamp_seconds{kind="check"} > 0) > 35 * 86400
         labels: {severity: warning}

@@ -44,6 +44,27 @@ list even before --create-namespace. */ -}}
 {{ if and (ne (toString .Values.followScale) "false") (not (.Values.remote).home) }}true{{ end }}
 {{- end -}}
 
+{{- /* The secret in which the nodes save the cluster key. Empty: the operator provides the key, or allows no Role. */ -}}
+{{- define "pantera.savedKeySecret" -}}
+{{ if and (include "pantera.followsScale" .) (not (.Values.clusterKey).existingSecret) }}{{ include "pantera.name" . }}-cluster-key{{ end }}
+{{- end -}}
+
+{{- /* The variables for backups. --reuse-values from 0.8.0 brings the defaults of its CronJob. */ -}}
+{{- define "pantera.backupVariables" -}}
+{{- $b := .Values.backup | default dict }}
+{{- if or $b.schedule (ne ($b.storage | default "backups") "backups") (ne (int ($b.keep | default 14)) 14) }}
+{{- fail (printf "backup.schedule, backup.storage and backup.keep have been replaced, because Pantera now schedules its own backups. Remove them from your values (with --reuse-values, set them to null), and set backup.to=%s. After the upgrade, run `pantera settings set backup interval=1d keep=%d`, with your own interval" ($b.storage | default "backups") (int ($b.keep | default 14))) }}
+{{- end }}
+{{- if and $b.to $b.continuousStorage (ne (toString $b.to) (toString $b.continuousStorage)) }}
+{{- fail "backup.continuousStorage: backup.to also receives the continuous backup, so remove this value" }}
+{{- end }}
+{{- range $name, $value := dict "TO" $b.to "PERIOD" $b.period "STORAGE" $b.continuousStorage }}
+{{- with $value }}
+- {name: PANTERA_BACKUP_{{ $name }}, value: {{ quote . }}}
+{{- end }}
+{{- end }}
+{{- end -}}
+
 {{- /* Not empty if hosting is on. --reuse-values leaves the value out. */ -}}
 {{- define "pantera.hosts" -}}
 {{ if (.Values.hosting).projects }}true{{ end }}

@@ -29,6 +29,16 @@ metadata:
 data:
   token: {{ dig "data" "token" "" $old | default (randAlphaNum 48 | b64enc) }}
 {{- end }}
+{{- with include "pantera.savedKeySecret" . }}
+{{- /* The nodes fill it. Without `data`, it is the same in every rendering, and applying it leaves their keys alone. */}}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ . }}
+  labels: {{- include "pantera.labels" $ | nindent 4 }}
+  annotations: {helm.sh/resource-policy: keep}
+{{- end }}
 {{- if and (include "pantera.keySecret" .) (not .Values.storage.existingSecret) }}
 ---
 apiVersion: v1

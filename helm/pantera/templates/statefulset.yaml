@@ -82,9 +82,10 @@ spec:
             {{- if (.Values.upgrade).hold }}
             - {name: PANTERA_NODE_UPGRADE_HOLD, value: "true"}
             {{- end }}
-            {{- with (.Values.backup).period }}
-            - {name: PANTERA_BACKUP_PERIOD, value: {{ quote . }}}
-            - {name: PANTERA_BACKUP_STORAGE, value: {{ $.Values.backup.continuousStorage | default "default" | quote }}}
+            {{- with include "pantera.backupVariables" . | trim }}{{ . | nindent 12 }}{{ end }}
+            {{- with include "pantera.savedKeySecret" . }}
+            - name: PANTERA_NODE_KEY_SECRET_URL
+              value: https://kubernetes.default.svc/api/v1/namespaces/{{ $.Release.Namespace }}/secrets/{{ . }}
             {{- end }}
             {{- if $clusterKey }}
             - {name: PANTERA_SECRETS_KEY_FILE, value: /etc/pantera/keys/cluster.key}

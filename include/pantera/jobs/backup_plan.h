@@ -23,6 +23,9 @@ struct backup_plan {
 struct backup_plan backup_plan_get(struct meta_reader *r, struct arena *a);
 /* True if the cluster's keys are in a place that outlives the nodes, so nobody has to save them. */
 bool backup_key_is_kept(const struct worker *w);
+/* Says that a Kubernetes secret has this result of cluster_seal_key, or with NULL that it lacks a key. Any
+ * thread. */
+void backup_key_note_kept(const struct seal_key *keys);
 
 /* --- destination.c --- */
 

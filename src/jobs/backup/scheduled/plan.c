@@ -24,10 +24,20 @@ struct backup_plan backup_plan_get(struct meta_reader *r, struct arena *a)
                                  .configured_to = json_string_at(setting, "configured_to") };
 }
 
+/* Each change of the keys makes a new chain, so its address identifies them all. */
+static const struct seal_key *_Atomic kept_keys;
+
+void backup_key_note_kept(const struct seal_key *keys)
+{
+    kept_keys = keys;
+}
+
 bool backup_key_is_kept(const struct worker *w)
 {
     struct cluster_figures figures;
 
+    if (kept_keys && kept_keys == cluster_seal_key(w->cluster))
+        return true;
     cluster_figures(w->cluster, &figures);
     return w->config->seal_key_file && !figures.key_file_incomplete;
 }
