@@ -4,6 +4,7 @@ import pathlib
 
 import pytest
 
+from backups import back_up, folder_storage, wait_job
 from browser import use
 from pantera import wait_until
 from s3 import S3
@@ -37,3 +38,15 @@ def test_one_form_sets_backups_up(make_node, tmp_path):
             key=pathlib.Path(node.data, "cluster.key").read_text(encoding="ascii"))
     finally:
         service.stop()
+
+
+@pytest.mark.long
+def test_a_restore_shows_its_differences(make_node, tmp_path):
+    node = make_node()
+    admin = node.admin()
+    folder_storage(admin, tmp_path)
+    back_up(admin, [node])
+    admin.put("/files/later", b"1")
+    job = admin.must("POST", "/restore", {"storage": "backups", "dry_run": True}, status=(202,))
+    wait_job([node], job["id"], admin.authorization)
+    use("restore_differences", [node], tmp_path / "flow")
