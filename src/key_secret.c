@@ -145,12 +145,13 @@ static void round_begin(struct key_secret *s, const struct seal_key *keys)
     kube_submit(&s->kubernetes, &s->request);
 }
 
+/* A node that has not joined yet has only a placeholder without an id. */
 static void on_look(uv_timer_t *timer)
 {
     struct key_secret *s = container_of(timer, struct key_secret, timer);
     const struct seal_key *keys = cluster_seal_key(s->cluster);
 
-    if (keys && (keys != s->keys || clock_mono_ms() >= s->due_ms))
+    if (*keys->id && (keys != s->keys || clock_mono_ms() >= s->due_ms))
         round_begin(s, keys);
 }
 

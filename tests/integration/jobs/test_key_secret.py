@@ -52,15 +52,31 @@ def fixture_kubernetes():
         server.shutdown()
 
 
-def test_keys_are_only_added_and_an_outage_is_reported(kubernetes, make_node, tmp_path):
+@pytest.fixture(name="env")
+def fixture_env(kubernetes, tmp_path):
     (tmp_path / "token").write_text("token")
-    url = f"http://127.0.0.1:{kubernetes.server_port}/secret"
-    node = make_node(None, {"PANTERA_NODE_KEY_SECRET_URL": url, "PANTERA_NODE_SCALE_ACCOUNT": str(tmp_path)})
+    return {"PANTERA_NODE_KEY_SECRET_URL": f"http://127.0.0.1:{kubernetes.server_port}/secret",
+            "PANTERA_NODE_SCALE_ACCOUNT": str(tmp_path)}
+
+
+def own_keys(node):
+    return pathlib.Path(node.data, "cluster.key").read_text(encoding="ascii")
+
+
+def test_a_node_that_has_not_joined_saves_nothing(kubernetes, make_cluster, env):
+    cluster = make_cluster(prepare=lambda node: node.env.update(env))
+    for admin in [node.admin() for node in cluster.nodes]:
+        wait_until("the saved key", lambda admin=admin: not figure_of(admin, INCOMPLETE))
+    assert kubernetes.keys == own_keys(cluster.nodes[0]) + EARLIER
+
+
+def test_keys_are_only_added_and_an_outage_is_reported(kubernetes, make_node, env, tmp_path):
+    node = make_node(None, env)
     operator = Operator(node)
 
     def wait_until_saved():
         wait_until("the saved key", lambda: not figure_of(operator.admin, INCOMPLETE))
-        assert kubernetes.keys == pathlib.Path(node.data, "cluster.key").read_text(encoding="ascii") + EARLIER
+        assert kubernetes.keys == own_keys(node) + EARLIER
 
     wait_until_saved()
     operator.run("backup", "setup", str(tmp_path / "backups"))  # needs no --key-file
