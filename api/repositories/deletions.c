@@ -481,8 +481,9 @@ void deletions_undo(struct http_request *req)
         return;
     if (!is_kept(&d) && strcmp(d.state, DELETION_UNDONE) != 0) {
         fail(&why, ERR_CONFLICT,
-             "deletion %lld has %s, so it cannot be undone; restore its files from a backup", (long long)d.id,
-             strcmp(d.state, DELETION_PURGED) == 0 ? "been purged" : "expired");
+             "deletion %lld has %s, so it cannot be undone; restore its files from a backup with `pantera "
+             "package restore`",
+             (long long)d.id, strcmp(d.state, DELETION_PURGED) == 0 ? "been purged" : "expired");
         reply_refuse(req, ERR_CONFLICT, &why);
     } else if (d.is_of_repository) {
         repository_undo(req, &d);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `pantera deletion` and `pantera repo purge`: list, undo and purge deletions. */
+/* `pantera deletion`, `pantera repo purge` and `pantera package restore`: list, undo and purge deletions. */
 #include "src/cli/deletions.h"
 
 #include <string.h>
@@ -189,8 +189,8 @@ static int outcomes_show(struct cli *cli, json_t *items)
                     (const char *const[]){ "NAME:name", "FILES:files", "RESULT:result", NULL });
 }
 
-/* False: nothing was skipped. */
-static bool skipped_tell(const json_t *items)
+/* `unlisted` more were skipped than `items` has. False: nothing was skipped. */
+static bool skipped_tell(const json_t *items, size_t unlisted)
 {
     size_t skipped = 0, i;
     const json_t *item;
@@ -201,21 +201,22 @@ static bool skipped_tell(const json_t *items)
             skipped++;
         }
     if (skipped > 0)
-        cli_say("%zu restored, %zu skipped", json_array_size(items) - skipped, skipped);
+        cli_say("%zu restored, %zu skipped", json_array_size(items) - skipped, skipped + unlisted);
     return skipped > 0;
 }
 
-int cli_deletion_undo(struct cli *cli, int argc, char **argv)
+/* Appends the outcomes to `items`. */
+static int undo_run(struct cli *cli, const char *id, json_t *items)
 {
-    json_t *items = json_in(&cli->arena, json_array());
     json_t *body =
         json_in(&cli->arena, json_pack("{s:b, s:s*}", "dry_run", cli_option(cli, "dry-run") != NULL, "name",
                                        cli_option(cli, "name")));
     int code;
 
     for (bool more = true; more;) {
-        const json_t *answer = step_send(cli, path_of(cli, argv[0], "/undo"), body, &code);
-        if (!answer && (code == CLI_UNAVAILABLE || json_array_size(items) > 0) && !cli_option(cli, "dry-run"))
+        const json_t *answer = step_send(cli, path_of(cli, id, "/undo"), body, &code);
+        if (!answer && (code == CLI_UNAVAILABLE || json_object_get(body, "marker")) &&
+            !cli_option(cli, "dry-run"))
             cli_say("some versions may be back already; run the command again to restore the rest");
         if (!answer)
             return code;
@@ -223,9 +224,68 @@ int cli_deletion_undo(struct cli *cli, int argc, char **argv)
         json_object_set(body, "marker", json_object_get(answer, "marker"));
         more = json_flag_at(answer, "hasMore");
     }
-    if (!cli_option(cli, "dry-run") && skipped_tell(items))
+    return CLI_OK;
+}
+
+int cli_deletion_undo(struct cli *cli, int argc, char **argv)
+{
+    json_t *items = json_in(&cli->arena, json_array());
+    int code = undo_run(cli, argv[0], items);
+
+    if (code != CLI_OK)
+        return code;
+    if (!cli_option(cli, "dry-run") && skipped_tell(items, 0))
         return CLI_FAILED;
     return outcomes_show(cli, items);
+}
+
+/* --- restoring from a backup --- */
+
+/* A job makes a deletion of the files. Returns its progress. NULL: the error has been printed. */
+static json_t *retrieval_run(struct cli *cli, int argc, char **argv, int *ret_exit)
+{
+    json_t *order = json_pack("{s:s, s:s, s:s*, s:s*, s:s*, s:s*, s:b}", "repository", argv[0], "name",
+                              argv[1], "version", argc > 2 && strcmp(argv[2], "*") != 0 ? argv[2] : NULL,
+                              "backup", cli_option(cli, "backup"), "storage", cli_option(cli, "storage"),
+                              "from", cli_option(cli, "from"), "dry_run", cli_option(cli, "dry-run") != NULL);
+    const json_t *started = json_in(&cli->arena, cli_must(cli, "POST", "/backups/retrieve", order, ret_exit));
+
+    if (!started)
+        return NULL;
+    const char *path = arena_printf(&cli->arena, "/jobs/%lld", number_at(started, "id"));
+    *ret_exit = cli_job_await(cli, number_at(started, "id"));
+    if (*ret_exit != CLI_OK && *ret_exit != CLI_FAILED)
+        return NULL;
+    /* A job that has lost some versions fails, but the others are ready. */
+    json_t *progress =
+        json_object_get(json_in(&cli->arena, cli_must(cli, "GET", path, NULL, ret_exit)), "progress");
+    if (json_object_get(progress, "outcomes"))
+        return progress;
+    *ret_exit = *ret_exit == CLI_OK ? CLI_FAILED : *ret_exit;
+    return NULL;
+}
+
+int cli_package_restore(struct cli *cli, int argc, char **argv)
+{
+    int code;
+    json_t *progress = retrieval_run(cli, argc, argv, &code), *items = json_object_get(progress, "outcomes");
+
+    if (!progress)
+        return code;
+    long long deletion = number_at(progress, "deletion"), listed = (long long)json_array_size(items);
+    long long skipped = number_at(progress, "skipped"), restorable = number_at(progress, "restorable");
+    cli_say_tamed("using backup %s: %lld to restore, %lld already in the repository",
+                  json_get_text(progress, "backup"), restorable, number_at(progress, "present"));
+    if (deletion && (code = undo_run(cli, arena_printf(&cli->arena, "%lld", deletion), items)) != CLI_OK)
+        return code;
+    if (!cli_option(cli, "dry-run") && skipped_tell(items, (size_t)(skipped - listed)))
+        return CLI_FAILED;
+    if (cli_option(cli, "dry-run") && listed < skipped + restorable)
+        cli_say("showing only %lld of %lld", listed, skipped + restorable);
+    if (json_array_size(items) > 0 || cli->json)
+        return outcomes_show(cli, items);
+    cli_say("nothing is missing. To look in older backups, name a version, or use --backup");
+    return CLI_OK;
 }
 
 /* --- purging --- */

@@ -87,6 +87,18 @@ def _(s):
     s.expect(404, "POST", "/backups/verify", {"storage": s.name("storage")})
 
 
+@case("POST /backups/retrieve", "202, 400, 404")
+def _(s):
+    repo = s.name("repo")
+    order = {"repository": repo, "name": "docs/"}
+    s.expect(404, "POST", "/backups/retrieve", order)
+    s.expect((200, 201), "PUT", f"/repositories/{repo}", {"repo": {"type": "file", "storage": "default"}})
+    ended(s, start(s, "/backups/retrieve", order))
+    for change in ({"name": ""}, {"version": "1.0"}, {"backup": 1}):
+        s.expect(400, "POST", "/backups/retrieve", order | change)
+    s.expect(404, "POST", "/backups/retrieve", order | {"storage": s.name("storage")})
+
+
 @case("POST /backups/take-over", "204, also without a dispute")
 def _(s):
     s.expect(204, "POST", "/backups/take-over", shape="")

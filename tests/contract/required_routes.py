@@ -84,6 +84,7 @@ UNREACHABLE = {
     "DELETE /repositories/{}/packages/{}: 409": "a platform of an image: test_pages.py",
     "POST /check: 409": JOBS,
     "POST /backups: 409": JOBS,
+    "POST /backups/retrieve: 409": JOBS,
     "POST /backups/setup: 202": JOBS,
     "POST /backups/verify: 409": JOBS,
     "POST /repositories/{}/restore: 409": "only if somebody uploads the same file in this moment",

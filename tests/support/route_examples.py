@@ -567,6 +567,7 @@ EXAMPLES = {
     "backups_list": lambda s: Example(query=f"storage={s.storage}"),
     "backups_post": lambda s: Example({"storage": s.storage, "metadata_only": True}),
     "backups_setup_post": lambda s: Example({"to": s.storage, "secret_key": "x"}),
+    "backups_retrieve_post": lambda s: Example({"repository": s.repo, "name": "x", "storage": s.storage}),
     "backups_verify_post": lambda s: Example({"storage": s.storage, "backup": "x"}),
     "restore_post": lambda s: Example({"storage": s.storage, "backup": "x", "secret_key": "x"}),
     "repositories_put": Example({"repo": {"type": "file", "storage": "default", "description": "changed"}}),

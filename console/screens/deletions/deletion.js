@@ -33,7 +33,7 @@ async function purge({id, kind, repository, kept_files: count}, reader) {
 /** @param {Json} deletion */
 function summary(deletion) {
   const {kind, repository, reason, until} = deletion;
-  const hasLabel = ['retention', 'cleanup', 'overwrite'].includes(reason);
+  const hasLabel = ['retention', 'cleanup', 'overwrite', 'backup'].includes(reason);
   return facts(
       [
         t('deletion.repository'),

@@ -28,7 +28,7 @@ export function mayUndo({kind, repository, state}, reader) {
  * @type {(deletion: Json, options: {dry_run?: boolean, name?: string}) =>
  *     Promise<{outcomes: Outcome[], warnings: string[]}>}
  */
-async function sendUndo(deletion, options) {
+export async function sendUndo(deletion, options) {
   const outcomes = [];
   const warnings = [];
   let marker;
@@ -42,7 +42,7 @@ async function sendUndo(deletion, options) {
 }
 
 /** Skipped entries come first, because they need the user's attention. @param {Outcome[]} outcomes */
-function outcomeList(outcomes) {
+export function outcomeList(outcomes) {
   const lines =
       outcomes.toSorted((a, b) => Number(b.skipped) - Number(a.skipped))
           .slice(0, SHOWN_MAX)
@@ -61,7 +61,7 @@ const counts = (outcomes) => ({
 });
 
 /** @type {(outcomes: Outcome[], reader: Reader) => Promise<void>} */
-async function report(outcomes, reader) {
+export async function report(outcomes, reader) {
   document.querySelector('dialog')?.close();
   await reader.reload();
   const skipped = outcomes.filter((outcome) => outcome.skipped);

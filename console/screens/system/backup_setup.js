@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Whether the full backups are good, and the form that schedules them (docs/operate/backup.md).
-import {call, get} from '../../api.js';
+import {call} from '../../api.js';
 import {action, facts, tag, tell} from '../../components.js';
 import {h} from '../../dom.js';
 import {formDialog} from '../../form.js';
 import {dateTime, t} from '../../texts.js';
 import {card} from '../../ui/parts.js';
 
-const LOOK_EVERY_MS = 300;
+import {jobEnd, jobError} from './jobs.js';
 
 /** @type {(verdict: Json) => Tone} */
 export function verdictTone({state}) {
@@ -17,12 +17,9 @@ export function verdictTone({state}) {
 
 /** The job tests the place, so its failure belongs into the form. @param {number} id */
 async function setupEnd(id) {
-  for (;;) {
-    const job = await get(`/jobs/${id}`);
-    if (job.state === 'done') return job;
-    if (!['waiting', 'running'].includes(job.state)) throw new Error(job.message ?? t(`state.${job.state}`));
-    await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
-  }
+  const job = await jobEnd(id);
+  if (job.state !== 'done') throw jobError(job);
+  return job;
 }
 
 /** @type {(status: Json, reader: Reader) => void} */

@@ -10,6 +10,7 @@ import {card, emptyState, linkButton, notice} from '../../ui/parts.js';
 import {sortableTable} from '../../ui/table.js';
 import {allRepositories} from '../repositories/overview.js';
 
+import {restorePackage} from './backup_retrieve.js';
 import {scheduleCard} from './backup_setup.js';
 import {continuousCard, continuousStatus} from './continuous.js';
 import {jobList} from './jobs.js';
@@ -19,7 +20,8 @@ import {liveStorages} from './live.js';
 const address = (storage) => `/console/system/backups?${new URLSearchParams({storage})}`;
 
 /** @param {Json} job */
-const concernsBackups = (job) => ['backup', 'backup_setup', 'base', 'verify', 'restore'].includes(job.kind);
+const concernsBackups =
+    (job) => ['backup', 'backup_setup', 'base', 'verify', 'restore', 'retrieve'].includes(job.kind);
 
 /** @type {(storage: string, reader: Reader) => import('../../ui/table.js').Column[]} */
 const columns = (storage, reader) =>
@@ -123,7 +125,10 @@ export async function backups(_, query, reader) {
       {
         title: t('backups'),
         lead: t('about backups'),
-        actions: action(t('new backup'), () => newBackup(names, live, storage, reader))
+        actions: [
+          action(t('retrieve.open'), () => restorePackage(storage, reader)),
+          action(t('new backup'), () => newBackup(names, live, storage, reader)),
+        ]
       },
       continuous && [schedule, continuousCard(continuous)],
       names.length > 1 &&

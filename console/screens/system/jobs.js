@@ -11,6 +11,7 @@ import {emptyState, progressBar} from '../../ui/parts.js';
 import {periodicWork} from './periodic.js';
 
 const REFRESH_MS = 1500;
+const LOOK_EVERY_MS = 300;
 /** @type {Record<string, Tone>} */
 const TONES = {
   done: 'good',
@@ -25,6 +26,7 @@ const ICONS = {
   base: 'archive',
   verify: 'shield',
   restore: 'refresh',
+  retrieve: 'refresh',
   check: 'check',
   scrub: 'check',
   repair: 'refresh',
@@ -34,6 +36,18 @@ const ICONS = {
 
 /** @param {Json} job */
 const isActive = (job) => ['running', 'waiting'].includes(job.state);
+
+/** Returns the job once it has ended. @param {number} id */
+export async function jobEnd(id) {
+  for (;;) {
+    const job = await get(`/jobs/${id}`);
+    if (!isActive(job)) return job;
+    await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
+  }
+}
+
+/** @param {Json} job */
+export const jobError = (job) => new Error(job.message ?? t(`state.${job.state}`));
 
 /**
  * The counters and names of a job's progress as one line. A counter without a text is the job's bookmark.
@@ -51,8 +65,9 @@ const summary = (progress) => Object.entries(progress)
 /** @param {Json} progress */
 function findings(progress) {
   const all = Object.values(progress).filter(Array.isArray).flat();
-  const text = (/** @type {Json} */ finding) =>
-      typeof finding === 'string' ? finding : Object.values(finding).filter(Boolean).join(' · ');
+  const text = (/** @type {Json} */ finding) => typeof finding === 'string' ?
+      finding :
+      Object.values(finding).filter((value) => value && value !== true).join(' · ');
   return all.length > 0 &&
       h('details', null, h('summary', null, t('findings', {n: all.length})),
         h('ul', null, all.map((finding) => h('li', null, text(finding)))));

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "pantera/base/limits.h"
+#include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/blob.h"
@@ -196,6 +197,25 @@ static int64_t blob_ref(struct txn *t, const struct put *p, bool *ret_shared)
                   (const void *)(d->kinds & DIGEST_MD5 ? d->md5 : NULL), (size_t)16,
                   (const void *)(d->kinds & DIGEST_SHA512 ? d->sha512 : NULL), (size_t)64, txn_now(t)));
     return sql_last_id(t);
+}
+
+enum err blob_take(struct txn *t, json_t *item, const char *store, int64_t *ret_id, struct why *why)
+{
+    json_t *args = json_in(txn_arena(t), json_copy(item));
+    struct put p;
+    bool shared;
+
+    json_object_set_new(args, "store", json_string(store));
+    enum err e = put_parse(args, &p, why);
+    if (e != OK)
+        return e;
+    p.restored = !sql_exists(t, "DELETE FROM upload WHERE key = ? AND store = ? RETURNING 1", p.key, store);
+    if (p.restored && !sql_exists(t, "SELECT 1 FROM blob WHERE store = ? AND sha256 = ?", store,
+                                  sql_bytes(p.digests.sha256, sizeof p.digests.sha256)))
+        return fail(why, ERR_UNAVAILABLE, "the server discarded '%.200s' before it was saved; try again",
+                    p.path);
+    *ret_id = blob_ref(t, &p, &shared);
+    return OK;
 }
 
 static json_t *put_result(bool created, int64_t size, bool shared)

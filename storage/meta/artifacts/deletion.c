@@ -136,7 +136,7 @@ int64_t deletion_for(struct txn *t, struct keeping *keeping, const char *path, c
 
 /* The files of a version come back together. Where no index lists the versions, two folders can have the same
  * name and version. An image is held together by its manifests instead. */
-static const char *unit_of(struct arena *a, const char *type, const struct deletion_file *file)
+const char *deletion_unit(struct arena *a, const char *type, const struct deletion_file *file)
 {
     if (file->role == DELETION_INDEX || type_has_parts(type) || !file->version || !*file->version)
         return file->path;
@@ -150,8 +150,8 @@ void deletion_file_add(struct txn *t, int64_t id, const char *type, const struct
     check(sql_run(t,
                   "INSERT INTO deletion_file (deletion_id, file_id, unit, path, name, version, size, role) "
                   "VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
-                  id, file->id, unit_of(txn_arena(t), type, file), file->path, file->name, file->version,
-                  file->size, file->role) == OK);
+                  id, file->id, deletion_unit(txn_arena(t), type, file), file->path, file->name,
+                  file->version, file->size, file->role) == OK);
     if (file->role == DELETION_INDEX)
         return;
     check(sql_run(t,
@@ -176,9 +176,8 @@ void deletion_file_settle(struct txn *t, int64_t id, int64_t file_id, enum delet
 
 void deletion_end(struct txn *t, int64_t id, const char *state)
 {
-    check(sql_run(t,
-                  "UPDATE deletion SET state = ?, sweep_ms = 0 WHERE id = ? AND state = '" DELETION_KEPT "'",
-                  state, id) == OK);
+    check(sql_run(t, "UPDATE deletion SET state = ?, sweep_ms = 0 WHERE id = ? AND " DELETION_IS_OPEN, state,
+                  id) == OK);
     if (sql_changes(t) == 0)
         return;
     check(sql_run(t, "DELETE FROM deletion_store WHERE deletion_id = ?", id) == OK);

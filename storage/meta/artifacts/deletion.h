@@ -11,6 +11,12 @@
 /* A condition on a row of `repository` or `deleted_repository`. */
 #define KEEPS_BY_DEFAULT(row) "(" row ".config ->> '$.repo.keep_deleted' IS NULL)"
 
+/* A condition on a row of `deletion`: it has not ended. */
+#define DELETION_IS_OPEN "state IN ('" DELETION_KEPT "', '" DELETION_INCOMPLETE "')"
+
+/* Files from a backup only wait for their undo, whatever `keep_deleted` says. */
+enum { RETRIEVAL_KEPT_MS = 24 * 3600 * 1000 };
+
 /* The paths below a folder ("": all) are those from `from` to before `to`. */
 struct path_range {
     const char *from, *to;
@@ -78,7 +84,7 @@ int64_t deletion_begin(struct txn *t, int64_t repo_id, const json_t *cause);
 /* `file` needs no `unit`. */
 void deletion_file_add(struct txn *t, int64_t id, const char *type, const struct deletion_file *file);
 void deletion_file_settle(struct txn *t, int64_t id, int64_t file_id, enum deletion_file_state state);
-/* Ends a deletion that is still kept. The sweep removes its files. */
+/* Ends a deletion that is still open. The sweep removes its files. */
 void deletion_end(struct txn *t, int64_t id, const char *state);
 
 /* --- deleted_purge.c --- */

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads the records of deletions (pantera/meta/artifacts/deletion.h). */
+#include <string.h>
+
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/policy/file_name.h"
@@ -9,13 +11,13 @@
 
 /* --- records --- */
 
-/* A record that has only copies of indexes is of no use to anyone. */
+/* A record that has only copies of indexes, or is incomplete, is of no use to anyone. */
 #define SELECT_DELETIONS(index)                                                                              \
     "SELECT d.id, d.repo_id, ifnull(r.name, d.repository), d.type, r.id IS NOT NULL, is_of_repository, "     \
     "request_id, actor, reason, state, deleted_ms, k.until_ms, r.config ->> '$.repo.keep_deleted', files, "  \
     "bytes, kept_files, subject_id FROM deletion d " index " LEFT JOIN repository r ON r.id = d.repo_id "    \
     "LEFT JOIN deleted_repository k ON k.repo_id = d.repo_id AND k.deletion_id = d.id "                      \
-    "WHERE (files > 0 OR is_of_repository) AND "
+    "WHERE (files > 0 OR is_of_repository) AND state <> '" DELETION_INCOMPLETE "' AND "
 #define NEWEST_FIRST "d.id < ?3 ORDER BY d.id DESC LIMIT ?4"
 
 static void deletion_read(struct sql *q, struct arena *a, struct deletion *ret)
@@ -39,7 +41,9 @@ static void deletion_read(struct sql *q, struct arena *a, struct deletion *ret)
                               .bytes = sql_int(q, BYTES),
                               .kept_files = sql_int(q, KEPT_FILES),
                               .subject_id = sql_int(q, SUBJECT) };
-    if (!ret->is_of_repository)
+    if (strcmp(ret->reason, DELETION_RETRIEVAL) == 0)
+        ret->until_ms = ret->deleted_ms + RETRIEVAL_KEPT_MS;
+    else if (!ret->is_of_repository)
         ret->until_ms = ret->deleted_ms + keeping_period_ms(sql_str(q, KEEP_DELETED, NULL));
 }
 

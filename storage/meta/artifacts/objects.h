@@ -9,6 +9,9 @@
 /* Marks an object for deletion. The caller has removed its key from `upload` or `blob`. */
 void garbage_add(struct txn *t, const char *key, const char *store);
 void object_notes_delete(struct txn *t, const char *key);
+/* artifact_put.c: adds a reference to the blob with the bytes that `item` describes, as a "put" does. Its key
+ * must be reserved, unless the store has these bytes already. */
+enum err blob_take(struct txn *t, json_t *item, const char *store, int64_t *ret_id, struct why *why);
 /* Drops one reference. With the last one, the blob's object becomes garbage. */
 void blob_unref(struct txn *t, int64_t blob_id);
 /* `key` holds the same bytes as the blob's object. The blob takes `key` if its object is `missing`;

@@ -158,14 +158,13 @@ static void deletion_usage_count(struct txn *t, int64_t id, int64_t change)
 
 static void deletion_store_count(struct txn *t, int64_t id, int64_t change)
 {
-    int64_t emptied_id =
-        sql_number(t,
-                   "INSERT INTO deletion_store SELECT e.id, store, e.repo_id, ?2 FROM deleted_artifact d "
-                   "CROSS JOIN deletion e ON e.id = d.deletion_id CROSS JOIN blob b ON b.id = d.blob_id "
-                   "WHERE d.id = ?1 AND e.state = '" DELETION_KEPT
-                   "' ON CONFLICT DO UPDATE SET files = files + excluded.files "
-                   "RETURNING iif(files > 0, 0, deletion_id)",
-                   id, change);
+    int64_t emptied_id = sql_number(
+        t,
+        "INSERT INTO deletion_store SELECT e.id, store, e.repo_id, ?2 FROM deleted_artifact d "
+        "CROSS JOIN deletion e ON e.id = d.deletion_id CROSS JOIN blob b ON b.id = d.blob_id "
+        "WHERE d.id = ?1 AND e." DELETION_IS_OPEN " ON CONFLICT DO UPDATE SET files = files + excluded.files "
+        "RETURNING iif(files > 0, 0, deletion_id)",
+        id, change);
 
     if (emptied_id)
         check(sql_run(t, "DELETE FROM deletion_store WHERE deletion_id = ? AND files <= 0", emptied_id) ==

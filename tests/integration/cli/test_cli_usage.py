@@ -41,7 +41,7 @@ class Stub(http.server.BaseHTTPRequestHandler):
                  "roles": ["reader"], "items": [], "providers": [], "versions": [], "steps": [], "tags": [],
                  "clients": [{"name": "npm"}], "scopes": {"publish": {}}, "warnings": self.server.warnings,
                  "permissions": {"libs": ["write"]}, "fields": [], "presets": [],
-                 "tokens": [], "data": {"id": "1"}, **self.server.fields}
+                 "tokens": [], "data": {"id": "1"}, "progress": {"outcomes": []}, **self.server.fields}
         if self.command == "GET" and self.path.split("?")[0].endswith(LISTS):
             value["items"] = value["sessions"] = LISTED
         if self.path.endswith("/setup"):

@@ -2,8 +2,9 @@
 """The console lists, undoes and purges deletions."""
 import pytest
 
+from backup_site import BackupSite
 from browser import use
-from deletions import Deletions
+from deletions import Deletions, delete_for_good
 from images import push_platform
 
 MANY = 520  # more than one request of an undo restores
@@ -69,3 +70,15 @@ def test_a_reader_sees_how_long_deletions_are_kept(make_node):
     admin.put_user("rita", roles=["readers"])
     reader = node.client().login("rita")
     assert reader.must("GET", "/repositories/kept")["repo"] == {"type": "file", "keep_deleted": "14d"}
+
+
+@pytest.mark.long
+def test_a_folder_is_restored_from_a_backup(make_node, tmp_path):
+    site = BackupSite(make_node(), tmp_path / "backups")
+    for name in "ab":
+        site.admin.put(f"/files/docs/{name}", b"old")
+    site.back_up()
+    delete_for_good(site.admin, "/files/docs/b")
+    site.admin.put("/files/docs/a", b"newer")
+    use("package_restore", [site.node], tmp_path / "flow")
+    assert [site.admin.get(f"/files/docs/{name}").body for name in "ab"] == [b"newer", b"old"]

@@ -25,9 +25,11 @@
 #define DELETION_UNDONE "undone"
 #define DELETION_EXPIRED "expired"
 #define DELETION_PURGED "purged"
+#define DELETION_INCOMPLETE "incomplete" /* before `kept`, while files arrive from a backup (retrieval.h) */
 
 /* The `reason` of a record whose files were replaced with other content. */
 #define DELETION_OVERWRITE "overwrite"
+#define DELETION_RETRIEVAL "backup" /* and of one whose files come from a backup */
 
 struct deletion {
     int64_t id, repo_id;
@@ -86,6 +88,8 @@ unsigned deletion_other_manifests(struct meta_reader *r, int64_t id, unsigned li
 /* The copy of the index at `path` that was made last before the file `file_id` was deleted. NOT_FOUND. */
 enum err deletion_index_before(struct meta_reader *r, struct arena *a, int64_t id, const char *path,
                                int64_t file_id, struct deletion_file *ret);
+/* The text that all files of a version have as their `unit`. */
+const char *deletion_unit(struct arena *a, const char *type, const struct deletion_file *file);
 /* "lib 1.0", "app:prod", or the path of a file without a version. */
 const char *deletion_file_title(struct arena *a, const char *type, const struct deletion_file *file);
 
