@@ -96,6 +96,7 @@ CANNOT_SUCCEED = {
     "npm.npm_user_get": 403,
     "cluster_transfer_post": 409,
     "cluster_recover_post": 409,
+    "backups_setup_post": 400,
     "restore_post": 409,
     "jobs_delete": 409,
     "denia_bootstrap": 403,

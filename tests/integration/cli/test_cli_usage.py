@@ -25,6 +25,9 @@ LISTS = ("/auth/sessions", "/rate-limits", "/backups", "/exceptions")
 LISTED = [{"id": 3, "account": "ci", "name": "20260131T020000Z"},
           {"id": "p3", "remove": {"method": "DELETE", "path": "/exceptions/p3"}},
           {"id": "7c9e6679-7425-40de-944b-e07fc1f90ae7"}]
+# `backup setup` waits for these.
+SCHEDULED_JOBS = [{"id": number, "kind": kind, "options": {"scheduled": True, "storage": "backups"}}
+                  for number, kind in enumerate(("backup", "verify", "restore"), 2)]
 SOME_OR_ALL_ROWS = pytest.mark.parametrize("step", [8, pytest.param(1, marks=pytest.mark.long)])
 
 
@@ -44,6 +47,10 @@ class Stub(http.server.BaseHTTPRequestHandler):
                  "tokens": [], "data": {"id": "1"}, "progress": {"outcomes": []}, **self.server.fields}
         if self.command == "GET" and self.path.split("?")[0].endswith(LISTS):
             value["items"] = value["sessions"] = LISTED
+        if self.path.endswith("/jobs"):
+            value |= {"items": SCHEDULED_JOBS}
+        if self.path.endswith("/backups/continuous"):
+            value |= {"full_backups": {"state": "good", "message": "good"}}
         if self.path.endswith("/setup"):
             value["clients"].append({"name": "yarn", "configure": [{"locks": ["yarn.lock"]}]})
         if self.path.endswith("/repositories/libs"):
