@@ -10,7 +10,7 @@ from upgrades import TODAY, replace, run_release, wait_state
 NPM = next(kind for kind in FORMATS if kind.name == "npm")
 
 
-@pytest.mark.parametrize("release", ["0.8.0", pytest.param("0.3.0", marks=pytest.mark.long)])
+@pytest.mark.parametrize("release", ["0.8.0", pytest.param("0.7.0", marks=pytest.mark.long)])
 def test_a_backup_of_an_earlier_release(make_node, tmp_path, release):
     node = make_node(start=False)
     run_release(node, release)

@@ -16,7 +16,8 @@ every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
 
 @pytest.fixture(scope="module", name="site")
 def site_with_backups(place, tmp_path_factory):
-    put_storage(place.admin, "backups", {"type": "fs", "path": str(tmp_path_factory.mktemp("backups"))})
+    folder = str(tmp_path_factory.mktemp("backups"))
+    put_storage(place.admin, "backups", {"type": "fs", "path": folder, "shared": True})
     return place
 
 
