@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The continuous backup: what shipping costs writes, and how long a restore takes."""
+"""The continuous backup: what it costs writes and the storage, and how long a restore takes."""
 import contextlib
 import os
 import pathlib
@@ -88,6 +88,51 @@ def upload_entries(admin):
         script = LUA % {"addresses": "", "request": request}
         uploads += wrk(admin.node.port, 1, script=script, seconds=2)["requests"]
     return uploads
+
+
+def folder_bytes(folder, pattern):
+    return sum(path.stat().st_size for path in pathlib.Path(folder).glob(pattern))
+
+
+def upload_rate(node, is_protected, turn):
+    """16 clients upload small files. The base that follows the restart is finished first."""
+    node.env["PANTERA_BACKUP_AUTOMATIC"] = str(is_protected).lower()
+    admin = node.start().admin()
+    if is_protected:
+        wait_until("a base", lambda: shipping_status(admin)["state"] == "shipping", PATIENCE_SECONDS)
+    os.sync()
+    request = (f"return wrk.format('PUT', '/files/new/{turn}/' .. n, "
+               f"{{['Authorization']='{admin.authorization}'}}, '{turn}-' .. n .. string.rep('x', 4096))")
+    result = wrk(node.port, 16, script=LUA % {"addresses": "", "request": request})
+    if is_protected:
+        wait_shipped(admin)
+    node.stop()
+    return result
+
+
+def default_cost(artifacts):
+    store = f"{DIR}/protecting-{artifacts}-store"
+    config = {"storage": {"type": "fs", "path": store}, "log": {"access": False}}
+    node = Node(f"{DIR}/protecting-{artifacts}", config=config)
+    try:
+        make_repositories(node.start().admin())
+        node.stop()
+        fill(f"{node.data}/replica.db", rows(artifacts, flat=0))
+        make_objects(f"{node.data}/replica.db", store)
+        pairs = [{on: upload_rate(node, on, f"{n}-{on}") for on in (n % 2 == 0, n % 2 == 1)}
+                 for n in range(RUNS)]
+    finally:
+        node.kill()
+    ratios = sorted(round(pair[True]["per_s"] / pair[False]["per_s"], 3) for pair in pairs)
+    uploads = sum(pair[True]["requests"] for pair in pairs)
+    return {"ratio": statistics.median(ratios), "ratios": ratios,
+            "pantera": median([pair[True] for pair in pairs]),
+            "base_bytes": min(pathlib.Path(store).glob("backups/*-base-*.db")).stat().st_size,
+            "log_bytes_per_upload": folder_bytes(store, "backups/log/*/*") // uploads}
+
+
+def protecting():
+    return {f"protecting_{artifacts}": default_cost(artifacts) for artifacts in (1000, ARTIFACTS)}
 
 
 def timed_restore(new, key):
