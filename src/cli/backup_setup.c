@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include "pantera/base/json.h"
-#include "pantera/meta.h"
 #include "src/cli/cli.h"
 
 enum { LOOK_EVERY_MS = 250 };
@@ -25,7 +24,7 @@ static bool key_is_a_copy(struct cli *cli, const char *file)
     const char *slash = strrchr(file, '/');
     int folder_length = slash ? (int)(slash + 1 - file) : 0;
 
-    if (access(arena_printf(&cli->arena, "%.*s" META_FILE, folder_length, file), F_OK) != 0)
+    if (access(arena_printf(&cli->arena, "%.*sreplica.db", folder_length, file), F_OK) != 0)
         return true;
     cli_say("--key-file: this is the node's own key file. Copy it to a safe place, and use that copy");
     return false;

@@ -257,7 +257,7 @@ struct exchange {
 
 static inline struct exchange *exchange_of(const struct http_request *req)
 {
-    return (struct exchange *)(uintptr_t)req;
+    return (struct exchange *)req;
 }
 struct exchange *exchange_new(struct http_conn *c);
 void exchange_dispatch(struct exchange *ex);

@@ -99,7 +99,7 @@ bool span_stream_key(struct span_stream *s, struct span *ret_key)
     s->bad = s->bad || !(first || take(s, ',')) || peek(s) != '"';
     struct span key = span_stream_value(s);
     buf_clear(&s->key);
-    s->bad = s->bad || buf_add(&s->key, key.at + 1, key.size - 2) || !take(s, ':');
+    s->bad = s->bad || !key.at || buf_add(&s->key, key.at + 1, key.size - 2) || !take(s, ':');
     *ret_key = (struct span){ s->key.data, s->key.length };
     return !s->bad;
 }

@@ -40,7 +40,8 @@ static void libraries_prepare(void)
     check(blake2b_256_of_file(-1, digest) == ERR_IO); /* libsodium */
     json_object_seed(0);                              /* /dev/urandom */
     tzset();                                          /* dates in zip files */
-    (void)iconv_open("UTF-8", "UTF-16LE");            /* names in archives */
+    /* NOLINTNEXTLINE(bugprone-unused-return-value): the call loads a module. */
+    (void)iconv_open("UTF-8", "UTF-16LE"); /* names in archives */
 }
 
 /* When memory runs out, the kernel then ends a helper and not the server, unless it ends the whole cgroup. */

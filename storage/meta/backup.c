@@ -78,8 +78,8 @@ struct meta_reader *meta_frozen_open(const char *path)
     "(store IN (SELECT name FROM storage_alias WHERE repo = '' AND deleted_ms NOT NULL "                     \
     "INTERSECT " STORES_OF_DELETED_REPOSITORIES ") AND NOT " HAS_REPOSITORY ")"
 
-/* A proxy may have the only copy of a file: if it is offline, if it is meant to keep what upstream removes, if
- * upstream is known to have removed the file, or if the file was imported and so has no URL. */
+/* A proxy may have the only copy of a file: if it is offline, if it is meant to keep what upstream removes,
+ * if upstream is known to have removed the file, or if the file was imported and so has no URL. */
 #define IS_AT_UPSTREAM                                                                                       \
     "r.type LIKE '%-proxy' AND r.config ->> '$.repo.offline' IS NOT 1 "                                      \
     "AND r.config ->> '$.repo.cache.keep_vanished' IS NOT 1 AND EXISTS (SELECT 1 FROM upstream u "           \

@@ -23,6 +23,7 @@ static void damage_file(const char *path)
     static const char zeros[PAGE];
     replica_execute(path, "SELECT count(*) FROM setting");
     int fd = open(path, O_RDWR | O_CLOEXEC);
+    check(fd >= 0);
     off_t offset = (off_t)chance((uint64_t)lseek(fd, 0, SEEK_END) / PAGE) * PAGE;
     bool shortens = chance(3) == 0;
     trace("its replica %s at byte %lld", shortens ? "ends" : "has zeros", (long long)offset);

@@ -33,8 +33,9 @@ struct backup_destination {
     const char *name; /* of the storage location */
     json_t *config;   /* with clear secrets; NULL: the location exists, and stays as it is */
 };
-/* `to` is the name of a location, a folder, or a URL such as s3://BUCKET/PREFIX. A bucket gets the endpoint and
- * the credentials of the default location, unless `settings` (may be NULL) has others. The arena owns *ret. */
+/* `to` is the name of a location, a folder, or a URL such as s3://BUCKET/PREFIX. A bucket gets the endpoint
+ * and the credentials of the default location, unless `settings` has others. `settings` may be NULL. The
+ * arena owns *ret. */
 MUST_USE enum err backup_destination_find(const struct worker *w, struct arena *a, const char *to,
                                           const json_t *settings, struct backup_destination *ret,
                                           struct why *why);

@@ -13,7 +13,7 @@
 
 #include "pantera/meta.h"
 
-#define TIME_SETTLE_MS (10 * 60 * 1000)
+#define TIME_SETTLE_MS 600000 /* ten minutes */
 
 /* 0: there is none yet, so no row may be deleted. */
 int64_t time_settled(struct meta_reader *r);

@@ -38,8 +38,9 @@ static bool keys_set(struct cli *cli, json_t *repo)
             return false;
         }
         cli_key_note(cli, seen, text);
-        json_t *value = sets ? json_loads(equal + 1, JSON_DECODE_ANY, NULL) : json_null();
-        key_set(a, repo, arena_strndup(a, text, strcspn(text, "=")), value ? value : json_string(equal + 1));
+        const char *given = equal ? equal + 1 : "";
+        json_t *value = sets ? json_loads(given, JSON_DECODE_ANY, NULL) : json_null();
+        key_set(a, repo, arena_strndup(a, text, strcspn(text, "=")), value ? value : json_string(given));
     }
     return true;
 }

@@ -49,7 +49,7 @@ static const char *content_write(struct export_run *x, const struct exported *e,
 
     if (e->url)
         r = ask(x->m.cli, &x->arena, (struct question){ .url = e->url, .ours = true, .to = file });
-    else
+    else if (e->text)
         (void)fputs(e->text, file);
     if (r.status != 200)
         return answer_error(&x->arena, &r);

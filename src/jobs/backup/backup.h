@@ -81,9 +81,9 @@ enum err backup_delete(struct job *j, struct blob_store *s, const char *name, st
 /* Turns a failure of pruning into a warning, because the new backup is complete anyway. Only CANCELED stays
  * an error. */
 enum err pruning_end(struct job *j, enum err e, const struct why *why);
-/* Keeps the registry's newest `keep` complete backups of the job's kind. Deletes older backups and the objects
- * that no other backup needs. With `metadata_only`, backups with artifacts stay. The schedule counts and
- * deletes only the backups that it has made. */
+/* Keeps the registry's newest `keep` complete backups of the job's kind. Deletes older backups and the
+ * objects that no other backup needs. With `metadata_only`, backups with artifacts stay. The schedule counts
+ * and deletes only the backups that it has made. */
 enum err backups_prune(struct job *j, struct blob_store *s, bool metadata_only, int64_t keep,
                        struct why *why);
 

@@ -82,12 +82,13 @@ void parts_collect(struct worker *w, const struct parts_order *order)
 void parts_collect_for_request(struct worker *w, const struct parts_order *order)
 {
     struct parts_order queued = *order;
+    bool waits = the_collector &&
+                 !retention_files_exceed(w->reader, order->repo.id, order->package, AWAITED_FILES_MAX);
 
-    if (!the_collector ||
-        retention_files_exceed(w->reader, order->repo.id, order->package, AWAITED_FILES_MAX))
-        queued.done = NULL; /* The client does not wait for the collection, and gets its answer below. */
+    if (!waits)
+        queued.done = NULL; /* The client gets its answer below. */
     if (the_collector)
         parts_collect(w, &queued);
-    if (!queued.done)
+    if (!waits)
         order->done(OK, NULL, &(struct parts_collected){ 0 }, order->arg);
 }

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Backups belong to the registry: a cluster that takes over continues and prunes them, and a fork does not."""
+"""Backups belong to the registry: a successor continues and prunes them, and a fork does not."""
 import shutil
 
 from backup_site import BackupSite, objects

@@ -168,7 +168,7 @@ def test_an_empty_list_claims_no_name(bench, ups):
 
 
 def test_the_plugins_of_a_group_id_come_from_all_members(bench, ups):
-    for up, prefix in zip(ups, ("ours", "theirs")):
+    for up, prefix in zip(ups, ("ours", "theirs"), strict=True):
         plugin = f"<plugin><prefix>{prefix}</prefix><artifactId>{prefix}</artifactId></plugin>"
         up.files["org/demo/plugins/maven-metadata.xml"] = (
             f"<metadata><plugins>{plugin}</plugins></metadata>".encode()
@@ -187,7 +187,7 @@ def test_the_plugins_of_a_group_id_come_from_all_members(bench, ups):
 @pytest.mark.parametrize("keys", [{}, {"partial_indexes": True}], ids=["strict", "partial"])
 def test_others_stand_in_only_with_the_same_bytes_or_for_names_that_are_known_to_be_public(bench, ups, keys):
     private, public = ups
-    for up, other_build in zip(ups, ("ours", "theirs")):
+    for up, other_build in zip(ups, ("ours", "theirs"), strict=True):
         offer_npm(up, "lib", "1.0.0", "same")
         offer_npm(up, "lib", "1.1.0", other_build)
         offer_npm(up, "never-asked", "1.0.0", other_build)
@@ -351,7 +351,7 @@ def test_a_proxy_keeps_its_names_when_it_loses_its_credentials(bench, ups):
 
 
 def test_a_new_private_proxy_does_not_change_a_file_that_was_served(bench, ups):
-    for up, content in zip(ups, ("first", "second")):
+    for up, content in zip(ups, ("first", "second"), strict=True):
         offer_npm(up, "lib", "1.0.0", content)
     offer_npm(ups[1], "lib", "1.1.0", "second")
     members = [proxy(bench, "npm", ups[0])]

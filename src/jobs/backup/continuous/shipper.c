@@ -441,7 +441,7 @@ static int64_t restorable_until_ms(const struct shipper *s)
 }
 
 /* The newest state in the storage needs the objects that later entries have freed, however old it is. Without
- * a period, nobody has agreed to that use of space, or to a later purge: only the grace period protects them. */
+ * a period, only the grace period protects them, so that no purge is delayed. */
 static void collector_tell(const struct shipper *s)
 {
     int64_t begin_ms = period_begin_ms(&s->job->worker), until_ms = restorable_until_ms(s);

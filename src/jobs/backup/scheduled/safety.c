@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides whether the backups are good. They are if one with all files is recent, lies on another volume or in
- * another bucket than those files, and has been rehearsed, and if the operator has the key. `pantera status`
- * and the console both show this verdict. */
+/* Decides whether the backups are good. They are if one with all files is recent, lies on another volume or
+ * in another bucket than those files, and has been rehearsed, and if the operator has the key.
+ * `pantera status` and the console both show this verdict. */
 #include <string.h>
 #include <sys/param.h>
 
