@@ -4,11 +4,17 @@
 #     docker build -f Containerfile -t pantera .                  the image
 #     docker build -f Containerfile --target portable -o . .      the portable archive, into this folder
 ARG DEBIAN=debian:12-slim
+ARG MICROMAMBA=mambaorg/micromamba:2
+
+FROM $MICROMAMBA AS micromamba
 
 FROM $DEBIAN AS build
 WORKDIR /source
-COPY scripts/deps scripts/progress scripts/
-RUN scripts/deps image
+COPY --from=micromamba /bin/micromamba /usr/local/bin/
+COPY scripts/deps scripts/progress scripts/toolchain scripts/
+COPY .python-version .
+RUN scripts/deps image && scripts/toolchain gcc cmake python3
+ENV PATH=/source/build/tools/toolchain/bin:$PATH
 COPY . .
 RUN packaging/image && packaging/portable && mkdir /image && tar -xpf build/packages/pantera-root.tar -C /image
 

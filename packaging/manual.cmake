@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # cmake -DINTO=FOLDER -P packaging/manual.cmake: copies the manual, which is README.md and every file that its
 # links lead to. So no link is dead, and no stray file of the checkout gets in.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 cmake_path(GET CMAKE_CURRENT_LIST_DIR PARENT_PATH root)
 
 # The files that a page links to, as paths below the root.

@@ -38,7 +38,7 @@ jobs:
       - name: Install what the checkout and the caches need
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends ca-certificates ccache git jq python3 zstd
+          apt-get install -y --no-install-recommends bzip2 ca-certificates ccache git jq zstd
           git config --system --add safe.directory '*'
       - uses: actions/checkout@v5
         with:
@@ -48,6 +48,10 @@ jobs:
           path: ${{ env.CCACHE_DIR }}
           key: compiler-${{ github.sha }}
           restore-keys: compiler-
+      - uses: mamba-org/setup-micromamba@v2 # for scripts/toolchain
+        with:
+          init-shell: none
+          micromamba-binary-path: /usr/local/bin/micromamba
       - name: Compile the builds that several shards use
         run: |
           scripts/deps unit
@@ -87,6 +91,9 @@ jobs:
         with:
           fetch-depth: 0 # tests/compat builds the releases
           persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: actions/setup-go@v6
         with:
           go-version: stable

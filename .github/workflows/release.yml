@@ -30,11 +30,15 @@ jobs:
       - name: Install git, without which the checkout has no commit and no tag
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends ca-certificates git
+          apt-get install -y --no-install-recommends bzip2 ca-certificates git
           git config --system --add safe.directory '*'
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2 # for scripts/toolchain
+        with:
+          init-shell: none
+          micromamba-binary-path: /usr/local/bin/micromamba
       - run: packaging/release "${REGISTRY:?set this variable of the repository}/${GITHUB_REPOSITORY,,}" dist
       - uses: actions/upload-artifact@v4
         with:

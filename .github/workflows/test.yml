@@ -29,12 +29,19 @@ jobs:
       - name: Install git, without which the checkout has no history
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends ca-certificates curl git zstd
+          apt-get install -y --no-install-recommends bzip2 ca-certificates curl git zstd
           git config --system --add safe.directory '*'
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # tests/compat builds the releases
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2 # for scripts/toolchain
+        with:
+          init-shell: none
+          micromamba-binary-path: /usr/local/bin/micromamba
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: actions/setup-go@v6
         with:
           go-version: stable

@@ -22,7 +22,7 @@ Run = subprocess.CompletedProcess[str]
 Job = Callable[[], list[Finding]]
 
 JOBS_PER_REPORT = 50
-CLANG_TIDY = "clang-tidy-14"
+CLANG_TIDY = "clang-tidy-22"
 # Only "deep" checks the spelling of identifiers and literals, which is slow because of the system's headers.
 # "usual" gives the static analyzer 15,000 steps for the paths of each function, and "deep" its own 225,000.
 NO_SPELLING = "-bugprone-reserved-identifier,-misc-misleading-identifier,-cert-dcl16-c"
@@ -121,7 +121,9 @@ def mypy(names: list[str], untyped: list[str]) -> list[Finding]:
     """`untyped` are the files that need no types. Typed code may call their functions all the same."""
     modules = sorted({Path(name).stem for name in untyped if name.endswith(".py")})
     allowed = [f"--untyped-calls-exclude={module}" for module in modules if module.isidentifier()]
-    result = run(python_program("mypy"), "--config-file=.config/mypy.ini", *allowed, "--", *names)
+    with_libraries = f"--python-executable={output_of('scripts/python-clients', 'tests')}/python"
+    result = run(python_program("mypy"), "--config-file=.config/mypy.ini", with_libraries, *allowed, "--",
+                 *names)
     return parse("mypy", GCC_FORMAT, result)
 
 

@@ -111,7 +111,7 @@ def fetch_tools() -> list[Result]:
     for script, *arguments in TOOLS:
         run("tools", [f"scripts/{script}", *arguments])
     # Leaves the tests' bytecode behind, which every worker would otherwise compile for itself.
-    run("collection", ["/usr/bin/python3", "-m", "pytest", "-qq", "--collect-only"])
+    run("collection", [sys.executable, "-m", "pytest", "-qq", "--collect-only"])
     return []
 
 
@@ -159,7 +159,7 @@ def tsan() -> list[Result]:
 def pytest(name: str, arguments: Sequence[object], **variables: str) -> list[Result]:
     build("release", "panterad")
     folder = tempfile.mkdtemp(prefix="pantera-test-")
-    command = ["/usr/bin/python3", "-m", "pytest", "-v", "-rfEs", "-o", "console_output_style=count",
+    command = [sys.executable, "-m", "pytest", "-v", "-rfEs", "-o", "console_output_style=count",
                f"--basetemp={folder}", *arguments, "--junitxml"]
     results = []
     try:

@@ -49,7 +49,7 @@ class Record:
     digests: dict[pathlib.Path, str] = dataclasses.field(default_factory=dict)
 
     @staticmethod
-    def of(tier: str, keywords: str = "") -> "Record":
+    def of(tier: str, keywords: str = "") -> Record:
         """Each selection has its own record, because it runs different tests of the same file."""
         return Record(FOLDER / program_digest() / f"{tier}-{digest(keywords.encode())}")
 

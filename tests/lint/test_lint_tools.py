@@ -12,7 +12,8 @@ import pytest
 from tools import script
 
 ROOT = Path(__file__).resolve().parents[2]
-COPIED = ["scripts", "tests/support/npm", "src/formats/formats.def", ".clang-format", ".clang-tidy",
+COPIED = [".python-version",
+          "scripts", "tests/support/npm", "src/formats/formats.def", ".clang-format", ".clang-tidy",
           ".config", "compile_flags.txt"]
 SPDX = "SPDX-License-Identifier: Apache-2.0"
 C = f"/* {SPDX} */\n/* An example. */\n"
@@ -143,9 +144,9 @@ def test_a_clean_result_is_reused_until_a_header_or_the_configuration_changes(tr
     header = C + "enum { PARTS = %d };\n"
     write(tree, {"src/base/old.h": header % 2,
                  "src/base/new.c": C + '#include "old.h"\nint part(int all)\n{\n    return all / PARTS;\n}\n',
-                 "build/bin/clang-tidy-14":
-                     f'#!/bin/sh\necho "$*" >>build/calls\nexec {shutil.which("clang-tidy-14")} "$@"\n'})
-    (tree / "build/bin/clang-tidy-14").chmod(0o755)
+                 "build/bin/clang-tidy-22":
+                     f'#!/bin/sh\necho "$*" >>build/calls\nexec {shutil.which("clang-tidy-22")} "$@"\n'})
+    (tree / "build/bin/clang-tidy-22").chmod(0o755)
 
     def status_and_runs(*words):
         path = f"{tree}/build/bin:{os.environ['PATH']}"
