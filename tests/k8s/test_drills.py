@@ -163,7 +163,9 @@ def test_rendering_cannot_replace_generated_secrets(site):
     apply = manual(RENDERING)[1]
     site.install(apply)
     before = site.generated_secrets()
-    assert "field is immutable" in site.refusal(apply)
+    said = site.refusal(apply)
+    assert "field is immutable" in said and f"secret/{NAME}-cluster-key unchanged" in said
+    assert site.saved_keys() == site.own_keys()
     site.add_values({"admin": {"existingSecret": f"{NAME}-admin"}, "jobs": {"existingSecret": f"{NAME}-jobs"},
                      "certificates": {"source": "existing", "existingSecret": f"{NAME}-nodes"}})
     site.shell(apply)
