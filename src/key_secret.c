@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Saves the cluster's keys in a Kubernetes secret (docs/adr/0045-pods-save-the-cluster-key.md). Every node
+/* Saves the cluster's keys in a Kubernetes secret (docs/adr/0044-pods-save-the-cluster-key.md). Every node
  * repeats a round, and begins one at once when its keys change:
  *
  *     round_begin -> on_read -(a key is missing)-> on_written
