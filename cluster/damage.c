@@ -31,8 +31,8 @@ static bool has_peers(const struct cluster *c)
 void damage_in_log(struct cluster *c, const char *reason)
 {
     if (!has_peers(c) || folder_has(c->options, "founding"))
-        log_fatal("cluster", "cannot read the log in '%s/raft': %s; see docs/operate/recovery.md",
-                  c->options->data_dir, reason);
+        log_fatal("cluster", "cannot read the log in '%s/raft': %s. %s", c->options->data_dir, reason,
+                  meta_damage_advice());
     log_error("cluster", "cannot read the log in '%s/raft': %s", c->options->data_dir, reason);
     folder_must_mark(c->options, LOG_MARKER);
     node_restart("to fetch a copy of the database from another node");
@@ -45,13 +45,20 @@ void damage_retry_log(struct cluster *c)
         node_restart("to retry reading the log");
 }
 
+void damage_replica_is_lost(const struct cluster *c)
+{
+    log_fatal("cluster",
+              "'%s/" META_FILE "' is missing, empty or outdated, and the log cannot rebuild it. %s",
+              c->options->data_dir, meta_damage_advice());
+}
+
 /* libraft crashes on some damaged files, such as an open segment that ends within an entry. */
 int damage_load_log(struct cluster *c)
 {
     char marker[4096];
 
     folder_path(c->options, LOG_MARKER, marker);
-    restart_on_crash(has_peers(c) ? marker : NULL);
+    restart_on_crash(marker);
     int status = raft_start(&c->raft);
     restart_on_crash(NULL);
     return status;
@@ -71,8 +78,10 @@ void damage_begin(struct cluster *c)
 
     suspect_begin(c);
     witness_begin(c);
-    c->log_is_damaged = has_peers(c) && folder_has(c->options, LOG_MARKER);
+    c->log_is_damaged = folder_has(c->options, LOG_MARKER);
     folder_drop(c->options, LOG_MARKER);
+    if (c->log_is_damaged && !has_peers(c))
+        damage_in_log(c, "reading it has crashed the node");
     if (c->log_is_damaged)
         log_warn("cluster",
                  "this node's log is damaged; the node will rejoin once the other members have a leader");
@@ -116,7 +125,7 @@ static void inspection_done(struct work *work)
         c->health.inspection = INSPECTION_FLAWED;
         c->inspection.due_us = now + RETRY_US + FLAWED_PAUSE_IN_INSPECTIONS * (now - c->inspection.began_us);
         if (!was_flawed)
-            log_error("cluster", "%s; see docs/operate/recovery.md", c->inspection.why.text);
+            log_error("cluster", "%s. %s", c->inspection.why.text, meta_damage_advice());
     } else {
         c->health.inspection = INSPECTION_UNFINISHED;
         c->inspection.due_us = clock_mono_us() + HOUR_US;

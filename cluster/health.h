@@ -101,6 +101,8 @@ void damage_begin(struct cluster *c); /* before the replica is opened */
 void damage_step(struct cluster *c);
 void damage_retry_log(struct cluster *c); /* each tick without raft */
 void inspection_submit(struct cluster *c, void (*run)(struct work *), void (*done)(struct work *));
+/* Ends a single node, which has nobody to fetch a copy from. */
+void damage_replica_is_lost(const struct cluster *c);
 int damage_load_log(struct cluster *c); /* raft_start */
 void damage_in_log(struct cluster *c, const char *reason) __attribute__((noreturn));
 void verdict_give(struct cluster *c, int id, enum verdict verdict); /* leader; also to itself */

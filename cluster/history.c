@@ -29,6 +29,7 @@
 #include "cluster/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
+#include "pantera/meta/scrub.h"
 
 enum { VOTE_WARN_EVERY_S = 10 };
 
@@ -38,10 +39,8 @@ void history_diverged(struct cluster *c, const char *reason)
 {
     log_error("cluster", "this node's data has diverged from the cluster's history: %s", reason);
     if (c->alone)
-        log_fatal("cluster",
-                  "'%s' contains a replica and a log from different points in time; restore both from the "
-                  "same backup",
-                  c->options->data_dir);
+        log_fatal("cluster", "'%s' contains a replica and a log from different points in time. %s",
+                  c->options->data_dir, meta_damage_advice());
     folder_must_mark(c->options, META_DIVERGED);
     node_restart("to fetch a copy of the database from another node");
 }

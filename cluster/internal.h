@@ -17,6 +17,7 @@
 #include "cluster/progress.h"
 #include "cluster/quarantine.h"
 #include "cluster/remote.h"
+#include "cluster/upgrade_backup.h"
 #include "cluster/writer.h"
 #include "pantera/base/buf.h"
 #include "pantera/base/histogram.h"
@@ -353,6 +354,7 @@ struct cluster {
     /* upgrades (upgrade.c) */
     int migrating_to; /* the schema that this leader has decided on */
     struct floor floor;
+    struct upgrade_backup upgrade_backup;
 
     /* admission (admission.c) */
     uint64_t greeted_index; /* index of the configuration in the last HELLO that we sent */

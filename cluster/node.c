@@ -139,6 +139,8 @@ static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buf)
     if (strncmp(m.cluster_id, c->cluster_id, sizeof c->cluster_id) != 0)
         damage_in_log(c, "the snapshot belongs to another cluster");
     suspect_note_snapshot(c->options, m.applied);
+    if (m.applied > c->replica.applied && c->alone)
+        damage_replica_is_lost(c);
     if (m.applied > c->replica.applied && !c->diverged) {
         resync_mark(c, m.applied);
         node_restart(
@@ -320,6 +322,7 @@ static void after_raft(void *arg)
                  (unsigned long long)c->last_term);
         c->leader = false;
         c->migrating_to = 0;
+        upgrade_backup_forget(c);
         atomic_store(&c->is_leader, false);
         lease_lost(c);
         batch_return_operations(c);
@@ -527,6 +530,7 @@ static void setup(struct loop *loop, void *arg)
     if (!c->reader)
         log_fatal("cluster", "%s", c->start_why.text);
     c->applied_at_start = c->replica.applied;
+    upgrade_backup_open(c);
     if ((c->start_err = floor_start_check(c, &c->start_why)))
         return;
     if (!c->alone && (c->start_err = link_listen(c, &c->start_why)))
@@ -536,6 +540,10 @@ static void setup(struct loop *loop, void *arg)
     uv_check_init(&loop->uv, &c->check);
     uv_prepare_init(&loop->uv, &c->prepare);
     bool known = identity_load(c);
+    /* Only the first log of a cluster begins with an empty replica. */
+    if (known && c->alone && c->replica.schema == 0 && !folder_has(c->options, "founding") &&
+        (c->recoveries || c->copied.index || !folder_has(c->options, "raft")))
+        damage_replica_is_lost(c);
     if (known && !resync_marked(c) && !c->log_is_damaged) {
         node_start_raft(c);
     } else if (c->alone) {
@@ -665,7 +673,8 @@ static bool others_can_lead(struct cluster *c)
 void node_stop_step(struct cluster *c)
 {
     bool late = clock_mono_us() > c->stop_deadline_us;
-    bool busy = batch_is_under_way(c) || c->inspection.runs || c->guard.truncating;
+    bool busy =
+        batch_is_under_way(c) || c->inspection.runs || c->upgrade_backup.is_saving || c->guard.truncating;
     if (c->stop_posted || (busy && !late))
         return;
     if (c->running && c->leader && others_can_lead(c) && !late) {
@@ -700,6 +709,7 @@ static void on_stop(struct task *task)
 {
     struct cluster *c = container_of(task, struct stop_task, task)->c;
     c->stopping = true;
+    upgrade_backup_forget(c);
     outbox_step(c);
     atomic_store(&c->inspection.canceled, true);
     node_stop_step(c);

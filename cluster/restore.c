@@ -8,6 +8,8 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "cluster/internal.h"
 #include "pantera/base/log.h"
@@ -33,6 +35,40 @@ void cluster_replace(struct cluster *c, const struct seal_key *key)
     r = (struct replacement){ .task = { .run = on_replace }, .cluster = c };
     keys_text(key, r.keys);
     loop_post(&c->loop, &r.task);
+}
+
+static void file_move(const struct cluster_options *from, const struct cluster_options *to, const char *name)
+{
+    char source[4096], target[4096];
+    folder_path(from, name, source);
+    folder_path(to, name, target);
+    if (rename(source, target) && errno != ENOENT)
+        log_fatal("cluster", "cannot move '%s' to '%s': %s", source, target, strerror(errno));
+}
+
+/* Until the marker is written, the node refuses to start, and the restore can be repeated. */
+void cluster_replace_folder(struct cluster *scratch, const char *data_dir, const char *aside_dir)
+{
+    static const char *const old_files[] = { "raft",           META_FILE, META_FILE "-wal",
+                                             META_FILE "-shm", "resync",  META_DIVERGED };
+    const struct cluster_options node = { .data_dir = data_dir }, aside = { .data_dir = aside_dir };
+    char keys[CLUSTER_KEY_FILE_BYTES], identity[4096], kept[4096];
+
+    if (mkdir(aside_dir, 0700) != 0)
+        log_fatal("cluster", "cannot create '%s': %s", aside_dir, strerror(errno));
+    folder_drop(&node, MARKER);
+    for (size_t i = 0; i < sizeof old_files / sizeof *old_files; i++)
+        file_move(&node, &aside, old_files[i]);
+    folder_path(&node, "node.json", identity);
+    folder_path(&aside, "node.json", kept);
+    if (link(identity, kept) != 0) /* A folder without the file would start a new cluster, with a new key. */
+        file_move(&node, &aside, "node.json");
+    folder_sync(&aside);
+    file_move(scratch->options, &node, "node.json");
+    file_move(scratch->options, &node, CLUSTER_RESTORED);
+    keys_text(cluster_seal_key(scratch), keys);
+    folder_must_write(&node, CLUSTER_KEY_FILE, keys);
+    folder_must_write(&node, MARKER, keys);
 }
 
 void restore_if_asked(struct cluster *c)

@@ -9,10 +9,13 @@
  *   node hold  a node was started with a hold, and the operator has not finalized this schema
  *   hold       the operator has stored a hold in the replica
  *
- * Every node gets all HELLOs and has the replica, so every node can name the obstacles. */
+ * Every node gets all HELLOs and has the replica, so every node can name the obstacles. Once there are
+ * none, the leader waits for a backup (upgrade_backup.c). */
 #include <stdio.h>
+#include <string.h>
 
 #include "cluster/internal.h"
+#include "pantera/base/json.h"
 #include "pantera/meta/addition.h"
 #include "pantera/meta/upgrade.h"
 
@@ -152,6 +155,9 @@ static int schema_allowed(struct cluster *c)
     for (unsigned i = 0; i < found.count; i++)
         if (found.all[i].allows < allowed)
             allowed = found.all[i].allows;
+    if (allowed > c->replica.schema)
+        return upgrade_backup_allows(c, allowed);
+    upgrade_backup_forget(c);
     return allowed;
 }
 
@@ -160,6 +166,8 @@ bool upgrade_is_due(struct cluster *c)
 {
     int schema = c->replica.schema;
 
+    if (schema >= meta_schema_known())
+        upgrade_backup_forget(c);
     if (schema >= meta_schema_known() || !guard_own_applied(&c->guard))
         return false;
     if (schema == SCHEMA_FLOOR && c->replica.is_below_floor) /* floor.c finishes the rewrites first */
@@ -186,6 +194,11 @@ enum err upgrade_refuses(struct cluster *c, const char *op, const json_t *args, 
         if (found.all[i].allows < meta_schema_known())
             return fail(why, ERR_UNAVAILABLE, "%s needs cluster version " PANTERA_VERSION ", but %s",
                         addition_text(addition, feature), obstacle_text(c, &found.all[i], reason));
+    if (c->upgrade_backup.state != UPGRADE_BACKUP_IDLE)
+        return fail(why, ERR_UNAVAILABLE,
+                    "%s needs cluster version " PANTERA_VERSION
+                    ", but the upgrade is waiting for its backup: see `pantera cluster status`",
+                    addition_text(addition, feature));
     return OK; /* the leader migrates before it runs the next operation */
 }
 
@@ -198,7 +211,7 @@ json_t *upgrade_status(struct cluster *c)
                                          [OBSTACLE_NODE_HOLD] = "hold",
                                          [OBSTACLE_HOLD] = "hold" };
     struct obstacles found;
-    char reason[REASON_BYTES];
+    char reason[REASON_BYTES], problem[UPGRADE_REASON_BYTES];
     json_t *waits_for = json_array();
     int schema = c->replica.schema;
     bool hold = false, waits_for_node = false;
@@ -216,11 +229,15 @@ json_t *upgrade_status(struct cluster *c)
             json_object_set_new(item, "node", json_integer(o->node));
         json_array_append_new(waits_for, item);
     }
+    bool backup_fails = upgrade_backup_problem(c, problem);
+    if (backup_fails)
+        json_array_append_new(waits_for, json_pack("{s:s, s:o}", "kind", "backup", "message",
+                                                   json_text_foreign(problem, strlen(problem))));
 
     const char *state = "migrating";
     if (schema >= found.target)
         state = "done";
-    else if (waits_for_node)
+    else if (waits_for_node || backup_fails)
         state = "waiting";
     else if (json_array_size(waits_for))
         state = "held";

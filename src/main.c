@@ -12,20 +12,19 @@
 #include "pantera/api.h"
 #include "pantera/auth/directory.h"
 #include "pantera/auth/loss.h"
-#include "pantera/base/cache.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/crash.h"
 #include "pantera/base/fault.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/endpoint.h"
 #include "pantera/base/log.h"
-#include "pantera/base/memory.h"
 #include "pantera/base/resources.h"
 #include "pantera/base/stall.h"
 #include "pantera/base/work.h"
 #include "pantera/client/libs3.h"
 #include "pantera/cluster/key.h"
 #include "pantera/cluster/survivors.h"
+#include "pantera/cluster/upgrade_backup.h"
 #include "pantera/config.h"
 #include "pantera/format.h"
 #include "pantera/http/tls.h"
@@ -39,17 +38,18 @@
 #include "pantera/registry/owner.h"
 #include "pantera/registry/parts.h"
 #include "pantera/sandbox.h"
-#include "pantera/sign/distributions.h"
 #include "pantera/upstream.h"
 #include "pantera/worker/periodic.h"
 #include "src/allow_upstreams.h"
 #include "src/cli/cli.h"
+#include "src/config_apply.h"
 #include "src/home_move.h"
 #include "src/key_secret.h"
 #include "src/manual.h"
 #include "src/print_key.h"
 #include "src/process.h"
 #include "src/reset_admin.h"
+#include "src/restore_node.h"
 #include "src/scaler.h"
 #include "src/usage.h"
 
@@ -361,7 +361,8 @@ static void on_ready_poll(uv_timer_t *timer)
         process_notify("READY=1\nSTATUS=superseded; see the log");
         uv_timer_set_repeat(timer, SUPERSEDED_POLL_MS);
     }
-    if (serves && !p->bootstrapping && cluster_storage_access(p->cluster) == STORAGE_USABLE) {
+    if (serves && !p->bootstrapping && !upgrade_delays_readiness(p->cluster) &&
+        cluster_storage_access(p->cluster) == STORAGE_USABLE) {
         uv_timer_stop(timer);
         announce(p);
     } else if (!serves && !look.busy && !p->bootstrapping && !p->stopping) {
@@ -582,7 +583,8 @@ static enum err start_cluster(struct program *p, struct why *why)
                                  .lease_ms = c->lease_ms,
                                  .lease_renew_ms = c->lease_renew_ms,
                                  .is_remote = c->cluster_remote,
-                                 .upgrade_hold = c->upgrade_hold };
+                                 .upgrade_hold = c->upgrade_hold,
+                                 .backs_up_before_upgrade = c->backup_automatic };
     if (p->recover)
         return cluster_recover(&o, p->replace_keys, why);
     bool was_used = home_is_used(c);
@@ -591,62 +593,19 @@ static enum err start_cluster(struct program *p, struct why *why)
     return e == OK ? home_move_follow(c, p->cluster, was_used, why) : e;
 }
 
-static bool resources_apply(const struct config *config)
-{
-    struct resources resources = resources_detect("");
-    if (config->memory_bytes && config->memory_bytes < MIB(128)) {
-        fprintf(stderr, "panterad: meta.memory must be 0 or at least 128MiB\n");
-        return false;
-    }
-    bool exceeds_limit = resources.memory_limited && config->memory_bytes > resources.memory_bytes;
-    if (config->memory_bytes && !exceeds_limit) {
-        resources.memory_bytes = config->memory_bytes;
-        resources.memory_limited = true;
-    }
-    resources_set(resources);
-    memory_open();
-    cache_configure(config->cache_memory, (unsigned)config->cache_memory_percent);
-    return true;
-}
-
-/* Gives the modules the settings that only they can check. False: one is wrong, and the error was printed. */
-static bool config_apply(const struct config *config)
-{
-    struct why why = { "" };
-    /* The password policy also applies to the first administrator. */
-    if (config->user_pass && password_policy(config->user_name ? config->user_name : "admin",
-                                             config->user_pass, PASSWORD_LEAST, &why)) {
-        fprintf(stderr, "panterad: PANTERA_USER_PASS: %s\n", why.text);
-        return false;
-    }
-    if (http_trust_proxies((const char *const *)config->trusted_proxies, &why)) {
-        fprintf(stderr, "panterad: meta.http_server.trusted_proxies: %s\n", why.text);
-        return false;
-    }
-    if (allow_upstreams_apply(config, &why)) {
-        fprintf(stderr, "panterad: meta.http_client.allow_upstreams: %s\n", why.text);
-        return false;
-    }
-    if (upstream_allow_aws((const char *const *)config->aws_upstreams, &why)) {
-        fprintf(stderr, "panterad: meta.http_client.aws_upstreams: %s\n", why.text);
-        return false;
-    }
-    if (config->http_ca_file && tls_authorities_check(config->http_ca_file, &why)) {
-        fprintf(stderr, "panterad: %s: %s\n", config->http_ca_where, why.text);
-        return false;
-    }
-    client_trust(config->http_ca_file);
-    for (size_t i = 0; format_at(i); i++)
-        distributions_load(format_at(i)->rules.distributions);
-    return resources_apply(config);
-}
-
 /* The layers below the formats reach them through these functions, in the server and in the sandbox. */
 static void formats_connect(void)
 {
     meta_set_formats(format_rules);
     meta_set_presets(format_has_preset);
     suite_set_kinds(format_suite);
+}
+
+static void meta_connect(void)
+{
+    meta_set_hidden(roles_hidden);
+    meta_set_rights_lost(grants_are_lost);
+    formats_connect();
 }
 
 /* Ends a start that has failed while other threads are running. They may be using the state that the
@@ -710,9 +669,8 @@ static int run_server(const char *config_file, bool recover, bool replace_keys, 
         e = tls_context_new(true, p.config->ssl_cert, p.config->ssl_key, NULL, &p.tls, &why);
     if (!e && p.tls)
         e = tls_context_watch(p.tls, "http", NULL, &why);
-    meta_set_hidden(roles_hidden);
-    meta_set_rights_lost(grants_are_lost);
-    formats_connect();
+    restore_node_advertise(p.config, config_file);
+    meta_connect();
     cluster_set_survivor_check(owner_rule_out_survivors);
     registry_set_rebuild(package_rebuild, package_relist);
     if (!e)
@@ -757,7 +715,7 @@ int main(int argc, char **argv)
 {
     const char *config_file = NULL, *admin = NULL;
     bool recover = false, replace_keys = false, prints_key = false, resets_admin = false;
-    bool allows_registries = false;
+    bool allows_registries = false, restores = false;
     if (strcmp(basename(argv[0]), "pantera") == 0)
         return cli_main(argc, argv, panterad_commit);
     if (strcmp(argv[0], SANDBOX_PROGRAM) == 0) {
@@ -779,6 +737,8 @@ int main(int argc, char **argv)
             allows_registries = true;
         else if (strcmp(argv[i], "--recover") == 0)
             recover = true;
+        else if (strcmp(argv[i], "--restore") == 0)
+            restores = true;
         else if (strcmp(argv[i], "--replace-keys") == 0)
             replace_keys = true;
         else if (strcmp(argv[i], "--print-cluster-key") == 0)
@@ -790,10 +750,14 @@ int main(int argc, char **argv)
         else
             return usage_refuse(argv[i]);
     }
-    if ((replace_keys && !recover) || prints_key + recover + resets_admin > 1)
+    if ((replace_keys && !recover) || prints_key + recover + resets_admin + restores > 1)
         return usage_print(stderr);
     if (resets_admin)
         return reset_admin(config_file, admin);
+    if (restores) {
+        meta_connect();
+        _exit(restore_node(config_file));
+    }
     directory_prepare();
     return prints_key ? print_cluster_key(config_file)
                       : run_server(config_file, recover, replace_keys, allows_registries);

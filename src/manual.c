@@ -121,6 +121,8 @@ static void panterad_print(void)
     item("--recover", "prepare this node to start as a single-node cluster, and exit; use this only if the "
                       "other members are permanently lost. If the node is running, it restarts");
     item("--replace-keys", "with --recover: replace the key that signs tokens");
+    item("--restore", "restore a stopped single node's damaged database from its continuous backup, and "
+                      "exit; the old files are kept");
     item("--print-cluster-key",
          "print this node's cluster.key file, which is needed for a restore, and exit");
     item("--reset-admin [NAME]",

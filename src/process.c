@@ -6,8 +6,10 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <malloc.h>
 #include <pthread.h>
+#include <pwd.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -210,6 +212,14 @@ enum err process_claim(const char *home, struct why *why)
     if (lock >= 0)
         close(lock);
     return e;
+}
+
+bool process_become(uid_t user, gid_t group)
+{
+    const struct passwd *account = getpwuid(user);
+    int status = account ? initgroups(account->pw_name, group) : setgroups(0, NULL);
+
+    return status == 0 && setgid(group) == 0 && setuid(user) == 0;
 }
 
 bool process_runs_in(const char *home)

@@ -4,6 +4,7 @@
 #define PROCESS_H
 
 #include <stdbool.h>
+#include <sys/types.h>
 
 #include "pantera/base/err.h"
 
@@ -24,6 +25,8 @@ void process_notify(const char *lines);
  * process ends, because two processes must not run as the same node. BAD_REQUEST: others may read
  * the folder, and it contains other files. */
 enum err process_claim(const char *home, struct why *why);
+/* Gives up root for that user, with the user's groups. False: see errno. */
+bool process_become(uid_t user, gid_t group);
 bool process_runs_in(const char *home); /* another process has claimed the folder */
 /* The default of meta.single_port for a claimed folder. With `if_new`, a folder that has no data yet gets a
  * file that turns it on for good. So a launcher can ask for one port without changing older installations. */

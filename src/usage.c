@@ -9,7 +9,7 @@
 int usage_print(FILE *to)
 {
     (void)fputs("usage: panterad [-f pantera.yml] [--recover [--replace-keys] | --print-cluster-key |\n"
-                "                                  --reset-admin [NAME]]\n"
+                "                                  --reset-admin [NAME] | --restore]\n"
                 "\n"
                 "Runs one node in the foreground. Without -f, it reads ./pantera.yml if that exists.\n"
                 "PANTERA_* environment variables override the file.\n"
@@ -19,6 +19,8 @@ int usage_print(FILE *to)
                 "  --recover                  Run as a single node after permanently losing the other nodes\n"
                 "                             (see docs/operate/recovery.md).\n"
                 "  --replace-keys             With --recover: also replace the key that signs tokens.\n"
+                "  --restore                  Restore a stopped single node's damaged database from its\n"
+                "                             continuous backup. The old files are kept.\n"
                 "  --print-cluster-key        Print cluster.key, which you need to restore a backup.\n"
                 "  --reset-admin [NAME]       Print a new password for an administrator, and remove that\n"
                 "                             user's second factor, sessions and tokens.\n"

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Endpoints with which the operator keeps the way back from an upgrade open, and closes it. They only store
- * the decision; cluster/upgrade.c acts on it. Both answer with the status of the cluster. */
+/* Endpoints with which the operator keeps the way back from an upgrade open, and closes it. Those two only
+ * store the decision, and answer with the status of the cluster; cluster/upgrade.c acts on it. A third one
+ * prepares a rollback after that. */
 #include "pantera/meta/upgrade.h"
 
 #include <string.h>
 
 #include "api/internal.h"
+#include "api/operate/jobs.h"
 #include "pantera/base/json.h"
 
 static void on_decision_stored(struct http_request *req, json_t *result)
@@ -43,4 +45,14 @@ static void finalize_if_ready(struct http_request *req, json_t *status)
 void cluster_upgrade_finalize_post(struct http_request *req)
 {
     api_propose(req, "cluster.status", json_object(), finalize_if_ready);
+}
+
+void cluster_upgrade_prepare_rollback_post(struct http_request *req)
+{
+    if (meta_reader_schema(worker_of(req)->reader) < meta_schema_known())
+        reply_fail_text(req, ERR_CONFLICT,
+                        "the cluster version has not been raised, so you need no backup to roll back. Run "
+                        "`pantera cluster upgrade hold`, and downgrade the nodes one at a time");
+    else
+        api_job_start(req, "prepare_rollback", json_object());
 }

@@ -14,6 +14,7 @@
 #include "api/settings.h"
 #include "pantera/auth/component.h"
 #include "pantera/base/text.h"
+#include "pantera/cluster/upgrade_backup.h"
 #include "pantera/format.h"
 #include "pantera/meta/setting.h"
 #include "pantera/registry.h"
@@ -364,6 +365,8 @@ static const char *unready_status(struct worker *w)
         return "{\"status\":\"superseded\"}";
     if (standing == STANDING_UNKNOWN || access != STORAGE_USABLE)
         return "{\"status\":\"checking storage\"}";
+    if (upgrade_delays_readiness(w->cluster))
+        return "{\"status\":\"upgrading\"}";
     return NULL;
 }
 

@@ -38,8 +38,9 @@ struct cluster_options {
     const char *cert_file, *key_file, *ca_file;
     const char *seal_key_file; /* New keys come from this file; without one they are random. */
     unsigned election_ms, heartbeat_ms, lease_ms, lease_renew_ms; /* 0: 500, 40, 500, 100 */
-    bool is_remote;    /* This node is in another region, and joins only without a vote. */
-    bool upgrade_hold; /* the schema changes only after the operator has finalized the upgrade */
+    bool is_remote;               /* This node is in another region, and joins only without a vote. */
+    bool upgrade_hold;            /* the schema changes only after the operator has finalized the upgrade */
+    bool backs_up_before_upgrade; /* pantera/cluster/upgrade_backup.h */
 };
 
 /* Call it first. UNAVAILABLE: the installed libraft is not the version that the program was built for. */
@@ -69,6 +70,9 @@ enum err cluster_recover(const struct cluster_options *o, bool replace_keys, str
  * process starts over, and the other members fetch a copy. Only on the leader. Any thread. */
 #define CLUSTER_RESTORED "restored.db"
 void cluster_replace(struct cluster *c, const struct seal_key *key);
+/* The same for the stopped node in `data_dir`, with the file, the keys and the identity of the retired
+ * cluster `scratch`. The node's replica and log move into the new folder `aside_dir`. Blocks. */
+void cluster_replace_folder(struct cluster *scratch, const char *data_dir, const char *aside_dir);
 
 /* --- proposals --- */
 struct proposal {

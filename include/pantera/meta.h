@@ -93,6 +93,10 @@ struct meta_copy {
 };
 enum err meta_copy_open(const char *dir, struct meta_copy *ret, struct why *why);
 void meta_copy_close(struct meta_copy *copy); /* any thread */
+/* Writes such a copy to a file, which appears only when it is whole. Blocks. */
+enum err meta_copy_save(const char *dir, const char *path, struct why *why);
+/* The same for a copy that is open as `fd`. */
+enum err meta_file_save(int fd, uint64_t size_bytes, const char *path, struct why *why);
 /* Starts a thread that keeps the WAL short. */
 void meta_checkpointer_start(const char *dir);
 void meta_checkpointer_stop(void);

@@ -168,25 +168,75 @@ int cli_cluster_status(struct cli *cli, int argc, char **argv)
     return code;
 }
 
+static void rollback_steps_print(struct cli *cli, const json_t *progress)
+{
+    struct arena *a = &cli->arena;
+
+    cli_print_line(
+        arena_printf(a,
+                     "A rollback loses all uploads and other changes after the restore point. To go "
+                     "ahead, stop all nodes now, start %s with a new database, and run:",
+                     json_get_text(progress, "version")));
+    cli_print_line(arena_printf(a, "  pantera backup restore %s %s --keep-storages --key-file cluster.key",
+                                json_get_text(progress, "storage"), json_get_text(progress, "backup")));
+}
+
+static int rollback_prepare(struct cli *cli)
+{
+    int code = cli_job_started(cli, "/cluster/upgrade/prepare-rollback", NULL);
+
+    if (code != CLI_OK || cli->json)
+        return code;
+    const json_t *jobs = json_in(&cli->arena, cli_must(cli, "GET", "/jobs", NULL, &code)), *job;
+    size_t i;
+    json_array_foreach (json_object_get(jobs, "items"), i, job)
+        if (strcmp(json_get_text(job, "kind"), "prepare_rollback") == 0) {
+            rollback_steps_print(cli, json_object_get(job, "progress"));
+            break;
+        }
+    return code;
+}
+
+static bool upgrade_is(const json_t *status, const char *state)
+{
+    return strcmp(json_get_text(json_object_get(status, "upgrade"), "state"), state) == 0;
+}
+
+/* Only the leader knows that the backup fails, and only the node itself knows that it has migrated. */
+static json_t *upgrade_look(struct cli *cli, int *ret_code)
+{
+    json_t *status = cli_must(cli, "GET", "/cluster", NULL, ret_code);
+
+    if (!status || upgrade_is(status, "waiting"))
+        return status;
+    json_decref(status);
+    return cli_must(cli, "GET", "/cluster/view", NULL, ret_code);
+}
+
 /* Waits for the migrations, but not for rewrites, because nothing depends on their end. */
 int cli_cluster_upgrade(struct cli *cli, int argc, char **argv)
 {
     int code;
 
+    if (strcmp(argv[0], "prepare-rollback") == 0)
+        return rollback_prepare(cli);
     if (strcmp(argv[0], "hold") != 0 && strcmp(argv[0], "finalize") != 0) {
-        cli_say("expected 'hold' or 'finalize', not '%s'", argv[0]);
+        cli_say("expected 'hold', 'finalize' or 'prepare-rollback', not '%s'", argv[0]);
         return CLI_USAGE;
     }
     json_t *status =
         cli_must(cli, "POST", arena_printf(&cli->arena, "/cluster/upgrade/%s", argv[0]), NULL, &code);
-    while (strcmp(json_get_text(json_object_get(status, "upgrade"), "state"), "migrating") == 0) {
+    while (upgrade_is(status, "migrating")) {
         json_decref(status);
         cli_pause(cli, MIGRATION_LOOK_MS);
-        status = cli_must(cli, "GET", "/cluster/view", NULL, &code);
+        status = upgrade_look(cli, &code);
     }
     if (status)
         print_status(cli, status);
-    if (strcmp(argv[0], "finalize") == 0 && status && !cli->json)
+    bool finalizes = strcmp(argv[0], "finalize") == 0;
+    if (finalizes && upgrade_is(status, "waiting"))
+        code = CLI_FAILED;
+    else if (finalizes && status && !cli->json)
         printf("the cluster version is now %s; nodes can no longer run older releases\n",
                json_get_text(status, "version"));
     json_decref(status);

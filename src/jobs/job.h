@@ -20,10 +20,15 @@ struct job {
     json_t *progress; /* people see it; at the start it is what an earlier attempt reported last */
     struct arena arena;
     /* private */
-    char run[33];
+    char run[33]; /* "": the job has no row to report to */
     uint64_t reported_ms;
     bool lost; /* canceled, or another node runs the job now */
 };
+
+static inline bool job_has_row(const struct job *j)
+{
+    return *j->run != '\0';
+}
 
 /* Every kind of job: JOB(name) declares job_<name>. The result's text is shown as the reason of a
  * failure. */

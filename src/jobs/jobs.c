@@ -17,15 +17,18 @@
 #include "pantera/base/log.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/cluster/quarantine.h"
+#include "pantera/cluster/upgrade_backup.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/job.h"
 #include "pantera/meta/secret.h"
 #include "pantera/registry/ledger.h"
 #include "src/jobs/backup/continuous/log.h"
+#include "src/jobs/backup/upgrade/upgrade.h"
 #include "src/jobs/job.h"
 
 enum {
     REPORT_EVERY_MS = 1000,
+    QUARANTINE_REPORT_MS = 60000,
     LOST_NAMED = 20,
     LOST_NAMED_BY_RESTORE = 1000,
     WARNINGS_KEPT = 20,
@@ -40,10 +43,12 @@ static const struct kind {
 #define JOB(name) { #name, job_##name, "the " #name " job" },
 #include "src/jobs/jobs.def"
 #undef JOB
-    /* The shipper gets a thread like a job, but has no row. */
+    /* These get a thread like a job, but have no row. */
+    { "upgrade_backup", job_upgrade_backup, "the backup before the upgrade" },
     { "shipping", job_ship, "the continuous backup" },
 };
-enum { KINDS = sizeof kinds / sizeof *kinds, SHIPPER = KINDS - 1 };
+enum { KINDS = sizeof kinds / sizeof *kinds, UPGRADE_BACKUP = KINDS - 2, SHIPPER = KINDS - 1 };
+enum { KINDS_WITH_ROW = UPGRADE_BACKUP };
 
 static struct {
     atomic_bool running[KINDS];
@@ -99,8 +104,17 @@ void job_notes_flush(struct job *j)
     loop_run_until(&j->worker.loop, &done);
 }
 
+static enum err leadership_confirm(const struct job *j, struct why *why)
+{
+    return cluster_is_leader(j->worker.cluster)
+               ? OK
+               : fail(why, ERR_CANCELED, "this node is no longer the leader");
+}
+
 enum err job_confirm(struct job *j, struct why *why)
 {
+    if (!job_has_row(j))
+        return leadership_confirm(j, why);
     enum err e = job_propose(
         j, "job.step",
         json_pack("{s:I, s:s, s:O}", "id", (json_int_t)j->id, "run", j->run, "progress", j->progress), NULL,
@@ -118,10 +132,8 @@ enum err job_step(struct job *j, struct why *why)
 {
     struct why ignored;
 
-    if (!j->progress) /* The shipper has no row to report to. */
-        return cluster_is_leader(j->worker.cluster)
-                   ? OK
-                   : fail(why, ERR_CANCELED, "this node is no longer the leader");
+    if (!job_has_row(j))
+        return leadership_confirm(j, why);
     if (!j->lost && cluster_is_leader(j->worker.cluster) &&
         clock_mono_ms() - j->reported_ms < REPORT_EVERY_MS)
         return OK;
@@ -324,7 +336,7 @@ static void *thread_main(void *arg)
     j->worker.reader = meta_reader_open(cluster_data_dir(j->worker.cluster), &why);
     if (!j->worker.reader)
         log_error("jobs", "%s: %s", j->kind, why.text);
-    else if (kind == SHIPPER)
+    else if (kind >= KINDS_WITH_ROW)
         (void)kind_run(&kinds[kind], j, &why);
     else
         job_perform(j, &kinds[kind]);
@@ -353,7 +365,8 @@ static void begin(struct worker *host, unsigned kind, int64_t id)
     j->host = host;
     j->id = id;
     j->kind = kinds[kind].name;
-    random_hex(j->run, 16);
+    if (kind < KINDS_WITH_ROW)
+        random_hex(j->run, 16);
     *start = (struct start){ j, kind };
     atomic_store(&jobs.running[kind], true);
     pthread_attr_init(&detached);
@@ -364,11 +377,27 @@ static void begin(struct worker *host, unsigned kind, int64_t id)
 
 /* --- periodic work --- */
 
+static void upgrade_backup_begin(struct worker *w)
+{
+    static uint64_t next_report_ms;
+    struct why why;
+
+    if (atomic_load(&jobs.running[UPGRADE_BACKUP]) || !upgrade_backup_is_due(w))
+        return;
+    if (quarantine_refuses(w->cluster, kinds[UPGRADE_BACKUP].suspect, &why) == OK) {
+        begin(w, UPGRADE_BACKUP, 0);
+    } else if (clock_mono_ms() >= next_report_ms) {
+        upgrade_backup_failed(w->cluster, why.text);
+        next_report_ms = clock_mono_ms() + QUARANTINE_REPORT_MS;
+    }
+}
+
 void jobs_run_waiting(struct periodic_run *run)
 {
     struct job_row row;
 
-    for (unsigned i = 0; i < SHIPPER; i++)
+    upgrade_backup_begin(run->worker);
+    for (unsigned i = 0; i < KINDS_WITH_ROW; i++)
         if (!atomic_load(&jobs.running[i]) &&
             job_active(run->worker->reader, &run->arena, kinds[i].name, &row) == OK)
             begin(run->worker, i, row.id);

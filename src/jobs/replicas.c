@@ -2,6 +2,7 @@
 /* The first part of a check: each member inspects its replica, and all compare every row (cluster/compare.c).
  * Notes in the job's progress: compared_rows, skipped_replicas. */
 #include "pantera/base/json.h"
+#include "pantera/meta/scrub.h"
 #include "src/jobs/check.h"
 
 enum { LOOK_EVERY_MS = 25 };
@@ -19,10 +20,7 @@ static enum err findings_report(struct job *j, const json_t *result, struct why 
     json_array_foreach (json_object_get(result, "wrong"), i, node) {
         int id = (int)json_integer_value(node);
         if (id == cluster_node_id(j->worker.cluster))
-            return fail(why, ERR_CONFLICT,
-                        "the replica on node %d is damaged. If another member has an intact copy, the node "
-                        "will fetch it; otherwise restore a backup (docs/operate/recovery.md)",
-                        id);
+            return fail(why, ERR_CONFLICT, "the replica on node %d is damaged. %s", id, meta_damage_advice());
         job_lose(j, "the replica on node %d (the node will fetch a new copy automatically)", id);
     }
     return OK;

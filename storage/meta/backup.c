@@ -402,7 +402,8 @@ enum err meta_restore(const char *path, const struct restore_order *order, struc
         setting_write(&t, RESTORED_FROM_SETTING, order->restored_from);
         setting_write(&t, TAKEOVER_SETTING, order->takeover);
         /* The rules of the backup may be outdated, and its periods have run on since it was made. */
-        setting_write(&t, HOLD_SETTING, json_true());
+        if (!order->needs_no_hold)
+            setting_write(&t, HOLD_SETTING, json_true());
         forget_disputes(&t);
         download_reporters_lose(&t, 0, order->job->updated_ms);
         download_notes_restart(&t);

@@ -10,10 +10,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "pantera/base/disk.h"
 #include "pantera/base/log.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/scrub.h"
@@ -233,6 +235,43 @@ void meta_copy_close(struct meta_copy *copy)
     of->copies--;
     of->wal_was_held = true;
     pthread_mutex_unlock(&of->copying);
+}
+
+enum err meta_file_save(int fd, uint64_t size_bytes, const char *path, struct why *why)
+{
+    uint64_t free_bytes, volume_bytes;
+    char partial[4104], wal[4104];
+    off_t done = 0;
+
+    snprintf(partial, sizeof partial, "%s.new", path);
+    /* A killed process may have left these, and SQLite would apply the WAL to the new file. */
+    snprintf(wal, sizeof wal, "%s-wal", path);
+    unlink(wal);
+    unlink(partial);
+    if (disk_home(&free_bytes, &volume_bytes) && free_bytes < size_bytes + 2 * (uint64_t)DISK_RESERVE)
+        return fail(why, ERR_NO_SPACE, "the data folder has no room for a copy of the database (%llu MiB)",
+                    (unsigned long long)((size_bytes + 2 * (uint64_t)DISK_RESERVE) >> 20));
+    int to = open(partial, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    while (to >= 0 && (uint64_t)done < size_bytes && sendfile(to, fd, &done, size_bytes - (uint64_t)done) > 0)
+        continue;
+    bool is_saved = to >= 0 && (uint64_t)done == size_bytes && fsync(to) == 0 && rename(partial, path) == 0;
+    enum err e = is_saved ? OK : fail(why, ERR_IO, "cannot write '%.150s': %s", path, strerror(errno));
+    if (to >= 0)
+        close(to);
+    unlink(partial);
+    return e;
+}
+
+enum err meta_copy_save(const char *dir, const char *path, struct why *why)
+{
+    struct meta_copy copy;
+    enum err e = meta_copy_open(dir, &copy, why);
+
+    if (e != OK)
+        return e;
+    e = meta_file_save(copy.fd, copy.size_bytes, path, why);
+    meta_copy_close(&copy);
+    return e;
 }
 
 /* --- checkpoints --- */

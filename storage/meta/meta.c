@@ -174,7 +174,8 @@ struct meta *meta_open(const char *dir)
     if (m->schema > meta_schema_known()) /* our statements could damage it */
         log_fatal("storage",
                   "the replica '%s' has schema %d, made by a newer panterad; this version (" PANTERA_VERSION
-                  ") supports schemas up to %d. Start the newer version",
+                  ") supports schemas up to %d. Start the newer version, or see \"Rolling back\" in "
+                  "docs/operate/upgrades.md",
                   m->path, m->schema, meta_schema_known());
     read_history(&m->connection, &m->history);
     stand_ins_renew(&m->connection, m->schema);

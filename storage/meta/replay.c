@@ -172,3 +172,11 @@ enum err meta_copy_migrate(const char *path, int schema, struct why *why)
     replay_close(r);
     return e;
 }
+
+void meta_copy_count_jobs(const char *path)
+{
+    struct replay *r = replay_open(path);
+
+    connection_exec(r->connection.db, "INSERT OR IGNORE INTO counter (name, value) VALUES ('job', 0)");
+    replay_close(r);
+}

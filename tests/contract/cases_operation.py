@@ -373,6 +373,11 @@ def _(s):
     assert (upgrade["state"], upgrade["hold"]) == ("done", False)
 
 
+@case("POST /cluster/upgrade/prepare-rollback", "202")
+def _(s):
+    assert s.expect(202, "POST", "/cluster/upgrade/prepare-rollback").json()["id"] > 0
+
+
 @case("POST /cluster/members", "400")
 def _(s):
     for body in ({}, {"id": 0, "address": "127.0.0.1:1"}, {"id": "x", "address": "127.0.0.1:1"}, {"id": 9},

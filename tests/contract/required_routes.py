@@ -101,6 +101,7 @@ UNREACHABLE = {
     "POST /cluster/recover: 202": MEMBERS,
     "POST /cluster/rotate-key: 409": MEMBERS,
     "POST /cluster/upgrade/finalize: 409": "needs a node of an older release: test_mixed_versions.py",
+    "POST /cluster/upgrade/prepare-rollback: 409": "needs data of an older release: test_rollback.py",
 }
 
 

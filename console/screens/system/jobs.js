@@ -23,6 +23,7 @@ const TONES = {
 const ICONS = {
   backup: 'archive',
   backup_setup: 'archive',
+  prepare_rollback: 'archive',
   base: 'archive',
   verify: 'shield',
   restore: 'refresh',

@@ -84,6 +84,7 @@ struct restore_order {
     json_t *storages;   /* maps names of stores to their new configurations, with clear secrets; or NULL */
     /* The artifacts were copied. The other objects (chunks of uploads, garbage) are forgotten. */
     bool has_copied;
+    bool needs_no_hold;         /* The node gets its own newest state back, so its rules are not outdated. */
     const json_t *takeover;     /* becomes the value of TAKEOVER_SETTING */
     const struct seal_key *key; /* the first cluster's, which the new one takes over */
     /* Drops what was sealed with the first cluster's key: `key` is another one. */

@@ -40,5 +40,7 @@ void replay_close(struct replay *r);
 /* Migrates a backup's copy of the replica up to `schema`, as a leader would. Call it before anything reads
  * the copy's rows. NOT_IMPLEMENTED: the copy is newer than this program. */
 enum err meta_copy_migrate(const char *path, int schema, struct why *why);
+/* Adds the counter of jobs to a copy. A restore expects it, but a cluster lacks it until its first job. */
+void meta_copy_count_jobs(const char *path);
 
 #endif

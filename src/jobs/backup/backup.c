@@ -9,6 +9,7 @@
  * copied. An attempt that ended early leaves objects that the next one finds. */
 #include "src/jobs/backup/backup.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,8 +22,10 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/backup.h"
+#include "pantera/meta/replay.h"
 #include "pantera/registry.h"
 #include "src/jobs/backup/continuous/log.h"
+#include "src/jobs/backup/upgrade/upgrade.h"
 #include "src/jobs/owners.h"
 
 enum { LOST_IN_MANIFEST = 100, DECISION_POLL_MS = 100 };
@@ -36,6 +39,9 @@ struct backup {
     char cluster[BACKUP_CLUSTER + 1], folder[BACKUP_CLUSTER + 1], name[BACKUP_NAME];
     bool metadata_only;
     const struct line *line; /* Only a base has a line. */
+    const char *upgrade;     /* the purpose of an upgrade backup, or NULL */
+    const char *path;        /* of an upgrade backup's metadata */
+    int64_t state_ms;        /* of that metadata */
     struct object_list objects;
     /* the stores that the objects are in */
     struct store_names store_names;
@@ -210,13 +216,66 @@ static enum err copy_metadata(struct backup *b, int list_fd, struct why *why)
     return e;
 }
 
+/* The queries for the list need the floor's schema. Migrations change no objects. */
+static enum err file_objects_list(struct backup *b, int fd, off_t size, bool is_below_floor, int list_fd,
+                                  struct why *why)
+{
+    const char *path = is_below_floor ? arena_printf(&b->job->arena, "%s.floor", b->path) : b->path;
+    struct meta_history history;
+    enum err e = OK;
+
+    if (is_below_floor) {
+        e = meta_file_save(fd, (uint64_t)size, path, why);
+        e = e ? e : meta_copy_migrate(path, SCHEMA_FLOOR, why);
+    }
+    if (e == OK) {
+        struct meta_reader *frozen = meta_frozen_open(path);
+        meta_reader_history(frozen, &history);
+        json_object_set_new(b->manifest, "applied", json_integer((json_int_t)history.index));
+        note_for_choice(b, frozen);
+        e = object_list_make(b->job, frozen, scope_of(b), list_fd, &b->objects, &b->store_names, why);
+        meta_reader_close(frozen);
+    }
+    if (is_below_floor)
+        unlink(path);
+    return e;
+}
+
+/* As copy_metadata, for the file at b->path. */
+static enum err copy_file(struct backup *b, int list_fd, struct why *why)
+{
+    struct cluster *cluster = b->job->worker.cluster;
+    struct meta_reader *frozen = meta_frozen_open(b->path);
+    enum err e = backup_inspect(b->job, frozen, why);
+    int schema = e == OK ? meta_reader_schema(frozen) : 0;
+
+    meta_reader_close(frozen);
+    if (e != OK)
+        return e;
+    /* A restore must not take this for a later state than the backups that were made in between. */
+    json_object_set_new(b->manifest, "named_ms", json_integer(b->state_ms));
+    meta_copy_count_jobs(b->path);
+    int fd = open(b->path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return fail(why, ERR_IO, "cannot read '%.150s': %s", b->path, strerror(errno));
+    off_t size = lseek(fd, 0, SEEK_END);
+    json_object_update_new(b->manifest, json_pack("{s:I, s:s, s:s*}", "recoveries",
+                                                  (json_int_t)cluster_recoveries(cluster), "key",
+                                                  cluster_seal_key(cluster)->id, "cluster_version",
+                                                  release_for_schema(schema)));
+    e = file_objects_list(b, fd, size, schema < SCHEMA_FLOOR, list_fd, why);
+    e = e ? e : upload(b, fd, size, "db", why);
+    close(fd);
+    return e;
+}
+
 static enum err write_files(struct backup *b, struct why *why)
 {
     int fd = scratch_file(b->job, why);
 
     if (fd < 0)
         return ERR_IO;
-    enum err e = copy_metadata(b, fd, why);
+    enum err e = (b->path ? copy_file : copy_metadata)(b, fd, why);
     e = e ? e : upload(b, fd, (int64_t)(b->objects.count * sizeof *b->objects.records), "objects", why);
     close(fd);
     return e;
@@ -239,7 +298,8 @@ static unsigned verify_folder(const struct backup *b)
 {
     for (size_t i = b->earlier.count; i--;) {
         const struct backup_entry *last = &b->earlier.entries[i];
-        if (last->manifest && last->is_ours && last->metadata_only == b->metadata_only)
+        if (last->manifest && last->is_ours && !is_upgrade_backup(last) &&
+            last->metadata_only == b->metadata_only)
             return (unsigned)json_integer_value(json_object_get(last->manifest, "verify_next")) % 256;
     }
     return 0;
@@ -311,8 +371,9 @@ static enum err origin_note(struct backup *b, struct why *why)
 
     if (b->line)
         return owner_await(j, storage, CLAIM_ARTIFACTS, why);
-    enum err e = owner_await(j, storage, CLAIM_BACKUPS, why);
-    while (e != ERR_CANCELED && owner_is_undecided(&j->worker)) {
+    /* An upgrade does not wait for the proof. The check at the node's start has found any earlier copy. */
+    enum err e = b->upgrade ? OK : owner_await(j, storage, CLAIM_BACKUPS, why);
+    while (!b->upgrade && e != ERR_CANCELED && owner_is_undecided(&j->worker)) {
         job_pause(j, DECISION_POLL_MS);
         e = job_step(j, why);
     }
@@ -338,6 +399,10 @@ static enum err finish(struct backup *b, struct why *why)
     json_object_set_new(b->manifest, "stores", stores);
     json_object_set_new(b->manifest, "made", json_string(clock_rfc3339(clock_wall_ms(), time)));
     json_object_set_new(b->manifest, "lost", lost_keys(b));
+    if (b->upgrade)
+        json_object_update_new(b->manifest,
+                               json_pack("{s:s, s:O, s:I}", "upgrade", b->upgrade, "applied_truly",
+                                         json_object_get(b->manifest, "applied"), "applied", APPLIED_LAST));
     json_object_set_new(b->manifest, "verify_next", json_integer(b->copying.verify_folder));
     return e ? e : store_put_json(b->job, b->target, key_of(b, "json", key), b->manifest, why);
 }
@@ -354,9 +419,8 @@ static void files_discard(struct backup *b)
         (void)store_delete(b->job, b->target, key_of(b, "objects", key), &ignored);
 }
 
-static enum err backup(struct backup *b, struct why *why)
+static enum err backup_write(struct backup *b, struct why *why)
 {
-    int64_t keep = json_integer_value(json_object_get(b->job->args, "keep"));
     enum err e = catalog_load(b->job, b->target, &b->earlier, why);
 
     if (e == OK && !b->line)
@@ -364,15 +428,30 @@ static enum err backup(struct backup *b, struct why *why)
     if (e)
         return e;
     choose_name(b);
-    snprintf(b->folder, sizeof b->folder, "%s", lineage_folder(b->job, &b->earlier));
+    /* An earlier release looks for the objects only in the cluster's own folder. */
+    snprintf(b->folder, sizeof b->folder, "%s",
+             b->upgrade ? b->cluster : lineage_folder(b->job, &b->earlier));
     json_object_set_new(b->manifest, "folder", json_string(b->folder));
     json_object_set_new(b->job->progress, "backup", json_string(b->name));
     e = write_files(b, why);
     e = e ? e : copy_objects(b, why);
     e = e ? e : origin_note(b, why);
-    if (e == ERR_NO_SPACE)
+    if (e == ERR_NO_SPACE || (e != OK && b->upgrade))
         files_discard(b);
-    e = e ? e : finish(b, why);
+    return e ? e : finish(b, why);
+}
+
+static enum err backup(struct backup *b, struct why *why)
+{
+    int64_t keep = json_integer_value(json_object_get(b->job->args, "keep"));
+
+    if (b->line) /* A base has no objects. */
+        return backup_write(b, why);
+    enum err e = pruning_prevent(b->job, why);
+    if (e != OK)
+        return e;
+    e = backup_write(b, why);
+    pruning_allow();
     if (e == ERR_NO_SPACE && keep > 0 && !job_lost(b->job)) {
         struct why cause = { "" }; /* Only pruning makes room, and it leaves `keep` complete backups. */
         enum err pruning = backups_prune(b->job, b->target, b->metadata_only, keep, &cause);
@@ -394,11 +473,9 @@ static void backup_close(struct backup *b)
     json_decref(b->manifest);
 }
 
-enum err backup_make(struct job *j, const struct line *line, struct why *why)
+static enum err backup_run(struct backup b, struct why *why)
 {
-    struct backup b = { .job = j,
-                        .line = line,
-                        .metadata_only = line || json_is_true(json_object_get(j->args, "metadata_only")) };
+    struct job *j = b.job;
     const char *storage = json_string_value(json_object_get(j->args, "storage"));
     const char *cluster = cluster_name(j->worker.cluster);
 
@@ -414,6 +491,23 @@ enum err backup_make(struct job *j, const struct line *line, struct why *why)
     registry_gc_hold(false);
     backup_close(&b);
     return e;
+}
+
+enum err backup_make(struct job *j, const struct line *line, struct why *why)
+{
+    bool metadata_only = line || json_flag_at(j->args, "metadata_only");
+
+    return backup_run((struct backup){ .job = j, .line = line, .metadata_only = metadata_only }, why);
+}
+
+enum err backup_make_for_upgrade(struct job *j, const char *purpose, const char *path, int64_t state_ms,
+                                 struct why *why)
+{
+    json_object_set_new(j->args, "verify", json_integer(0));
+    return backup_run(
+        (struct backup){
+            .job = j, .metadata_only = true, .upgrade = purpose, .path = path, .state_ms = state_ms },
+        why);
 }
 
 enum err job_backup(struct job *j, struct why *why)

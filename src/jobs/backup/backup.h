@@ -27,6 +27,10 @@ struct line;
 enum err backup_make(struct job *j, const struct line *line, struct why *why);
 /* Writes the copy into a file, and returns its descriptor. -1: the data folder has no room. */
 int replica_duplicate(struct job *j, const struct meta_copy *copy, const char *path);
+/* Writes an upgrade backup (upgrade/upgrade.h) of the closed copy of the replica at `path`, which has the
+ * state of the time `state_ms`. */
+enum err backup_make_for_upgrade(struct job *j, const char *purpose, const char *path, int64_t state_ms,
+                                 struct why *why);
 
 /* --- backup_read.c --- */
 /* Waits for catalog_read, and warns of archived backups. Release the catalog always. */
@@ -86,5 +90,12 @@ enum err pruning_end(struct job *j, enum err e, const struct why *why);
  * and deletes only the backups that it has made. */
 enum err backups_prune(struct job *j, struct blob_store *s, bool metadata_only, int64_t keep,
                        struct why *why);
+/* Deletes the registry's upgrade backups from before that time, and the objects that only they need. */
+enum err upgrade_backups_prune(struct job *j, struct blob_store *s, const char *storage, int64_t before_ms,
+                               struct why *why);
+/* A backup copies objects before any manifest names them, so nothing may be pruned meanwhile. Several backups
+ * can be under way. After OK, call pruning_allow. */
+enum err pruning_prevent(struct job *j, struct why *why);
+void pruning_allow(void);
 
 #endif

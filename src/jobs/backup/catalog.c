@@ -67,6 +67,8 @@ static void entry_judge(struct backup_entry *b)
 
     if (strlen(folder) == BACKUP_CLUSTER && strspn(folder, "0123456789abcdef") == BACKUP_CLUSTER)
         memcpy(b->folder, folder, sizeof b->folder);
+    if (json_object_get(b->manifest, "applied_truly")) /* upgrade/upgrade.h */
+        json_object_set(b->manifest, "applied", json_object_get(b->manifest, "applied_truly"));
     b->foreign_format = format > BACKUP_FORMAT;
     b->metadata_only = json_is_true(json_object_get(b->manifest, "metadata_only"));
     b->is_of_copy = json_is_true(json_object_get(b->manifest, "copy"));

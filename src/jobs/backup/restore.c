@@ -183,6 +183,7 @@ static enum err prepare(struct restore *r, json_t *storages, struct why *why)
                            .updated_ms = clock_wall_ms() };
     struct restore_order order = { .storages = storages,
                                    .has_copied = !r->keep_storages,
+                                   .needs_no_hold = !job_has_row(r->job) && !job_lost(r->job),
                                    .takeover = takeover_of(r),
                                    .key = r->keys,
                                    .without_secrets = r->without_secrets,
@@ -521,6 +522,8 @@ enum err job_restore(struct job *j, struct why *why)
             (void)keep_out(j, false, &ignored);
         return e;
     }
+    if (!job_has_row(j)) /* `panterad --restore` moves the file into the node's folder. */
+        return OK;
     job_pause(j, SEEN_MS);
     cluster_replace(j->worker.cluster, r.keys);
     for (;;)

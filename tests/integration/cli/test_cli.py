@@ -755,7 +755,7 @@ def test_completion(new, shell):
         pass
     assert complete("login", "--ca", "cert") == {"certificate.pem"}
     assert complete("completion", "") == set(COMPLETE)
-    assert complete("cluster", "upgrade", "") == {"hold", "finalize"}
+    assert complete("cluster", "upgrade", "") == {"hold", "finalize", "prepare-rollback"}
     assert complete("whoami", "--") >= {"--json", "--ca"}
     assert complete("user", "delete", "") == set()  # not signed in
     cli.login()("repo", "create", "completed", "file")

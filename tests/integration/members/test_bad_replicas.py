@@ -167,7 +167,7 @@ def test_a_single_node_reports_its_damage(make_node, tmp_path):
     spoil_index(node)
     cli = command_line(node.start(), tmp_path)
     cli("check", code=FAILED)
-    assert "restore a backup" in cli.err
+    assert "pantera.yml --restore`" in cli.err
     wait_until("the alert", lambda: figure_of(Client(node), "pantera_replica_damaged"))
     assert node.admin().get("/files/kept").body == b"kept" and not was_replaced(node)
 

@@ -12,6 +12,7 @@
 #include "pantera/registry.h"
 #include "pantera/registry/shipping.h"
 #include "src/jobs/backup/continuous/log.h"
+#include "src/jobs/backup/upgrade/upgrade.h"
 #include "src/jobs/owners.h"
 
 bool base_is_before(const struct backup_entry *a, const struct backup_entry *b)
@@ -155,6 +156,7 @@ enum err job_base(struct job *j, struct why *why)
         e = fail(why, ERR_CONFLICT, "this cluster's continuous backup does not use this storage location");
     e = e ? e : backup_make(j, &line, why);
     e = e ? e : bases_prune(j, store, storage, why);
+    e = e ? e : upgrade_backups_expire(j, why); /* This job runs daily. */
     blob_store_close(store);
     return e;
 }

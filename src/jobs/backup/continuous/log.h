@@ -126,6 +126,10 @@ enum err bases_prune(struct job *j, struct blob_store *s, const char *storage, s
 bool shipping_tick(struct worker *w, bool runs);
 job_fn job_ship;
 
+/* --- own_restore.c --- */
+/* Keeps BACKUP_LOCATION_FILE up to date. A failure is only logged. */
+void backup_location_note(struct job *j, const char *storage);
+
 /* --- log_verify.c --- */
 /* Reads all lines from their oldest bases on, and gives each fault to job_lose. Sets *ret_needs_base if one
  * comes after the newest base. */
