@@ -213,6 +213,7 @@ def test_all_nodes_notice_and_recover(make_cluster, bucket):
     bucket.objects = real
     for node in cluster.nodes:
         wait_works(admin.at(node), f"/files/{node.id}")
+    wait_until("the end of the reports", lambda: ADVICE not in str(status_check(cli, "storage")), 60, 0.2)
 
     bucket.switch_to({})
     all_are_down()
