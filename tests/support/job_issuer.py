@@ -4,8 +4,8 @@ import base64
 import functools
 import http.server
 import json
-import os
 import subprocess
+import tempfile
 import threading
 import time
 import uuid
@@ -25,7 +25,7 @@ def encoded(data):
 
 def openssl(*words, key, data=b""):
     """The key goes through a descriptor, so that no file is left."""
-    with os.fdopen(os.memfd_create("key"), "wb") as file:
+    with tempfile.TemporaryFile() as file:
         file.write(key)
         file.flush()
         command = ["openssl", *words, f"/dev/fd/{file.fileno()}"]
