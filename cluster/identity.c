@@ -132,10 +132,25 @@ void identity_found(struct cluster *c)
     identity_save(c);
 }
 
+/* The folder may have lost its other files, and this key may be the only one that opens the backups. */
+static void old_key_keep(const struct cluster *c)
+{
+    char name[64];
+
+    if (!folder_has(c->options, CLUSTER_KEY_FILE))
+        return;
+    snprintf(name, sizeof name, CLUSTER_KEY_FILE ".before-%.8s", c->cluster_id);
+    folder_rename(c->options, CLUSTER_KEY_FILE, name);
+    log_warn("cluster",
+             "creating a new cluster, because node.json is missing. The previous key is now '%s/%s'",
+             c->options->data_dir, name);
+}
+
 /* Creates the identity of a new cluster. */
 void identity_new(struct cluster *c)
 {
     random_uuid(c->cluster_id);
+    old_key_keep(c);
     struct key_list l = { .count = 1 };
     if (c->key_file)
         l = *key_file_keys(c);

@@ -2,6 +2,7 @@
 """The continuous backup that a registry keeps without any configuration."""
 import contextlib
 import pathlib
+import shutil
 
 from backup_site import QUICK_GC, objects
 from disaster_site import NPM, Operator
@@ -61,3 +62,15 @@ def test_purged_files_and_cleared_caches_leave_the_storage(make_node, tmp_path):
     operator.run("file", "delete", "mirror", "cached")
     wait_until("no objects", lambda: not objects(folder))
     assert shipping_status(operator.admin)["state"] == "shipping"
+
+
+def test_a_new_cluster_keeps_the_key_that_it_finds(make_node):
+    node = make_node()
+    node.stop()
+    data = pathlib.Path(node.data)
+    key = (data / "cluster.key").read_bytes()
+    for name in ("node.json", "replica.db"):
+        (data / name).unlink()
+    shutil.rmtree(data / "raft")
+    node.start()
+    assert [path.read_bytes() for path in data.glob("cluster.key.before-*")] == [key]
