@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-static const unsigned char secret[20] = "12345678901234567890";
+[[gnu::nonstring]] static const unsigned char secret[20] = "12345678901234567890";
 
 static void totp_code_is_that_of_the_rfc(void **state)
 {
