@@ -271,6 +271,11 @@ void disk_home_is_full(void)
 {
 }
 
+bool disk_home(uint64_t *ret_free_bytes, uint64_t *ret_size_bytes)
+{
+    return false;
+}
+
 void disk_unwatch(struct disk *d)
 {
 }
