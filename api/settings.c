@@ -366,12 +366,16 @@ void settings_merge(struct http_request *req, const char *name, json_t *patch)
  * of milliseconds. */
 static enum err backup_section_check(const struct http_request *req, const json_t *patch, struct why *why)
 {
-    json_int_t period_ms = json_integer_value(json_object_get(patch, "period"));
+    static const char *const durations[] = { "period", "interval" };
 
     if (json_object_size(patch) && !may(req->principal, PERM_ADMIN))
         return fail(why, ERR_FORBIDDEN, "the section 'backup' requires api_admin_permissions:admin");
-    if (period_ms > 0 && period_ms < 1000)
-        return fail_input(why, "backup.period", "'backup.period' requires a unit, like 7d, or 0");
+    for (size_t i = 0; i < sizeof durations / sizeof *durations; i++) {
+        json_int_t ms = json_integer_value(json_object_get(patch, durations[i]));
+        if (ms > 0 && ms < 1000)
+            return fail_input(why, i == 0 ? "backup.period" : "backup.interval",
+                              "'backup.%s' requires a unit, like 7d, or 0", durations[i]);
+    }
     return OK;
 }
 

@@ -63,12 +63,6 @@ void backups_setup_post(struct http_request *req)
         e = fail(&why, ERR_CONFLICT,
                  "this cluster was restored or cloned, so it makes no scheduled backups. If it replaces the "
                  "original, run `pantera backup take-over` first");
-    if (e == OK && !destination.config && json_object_size(settings))
-        e = fail(
-            &why, ERR_CONFLICT,
-            "the storage location '%.60s' exists already. Change its settings with `pantera storage put`, "
-            "and then repeat this without settings",
-            destination.name);
     e = e ? e : saved_key_check(w, json_string_at(req->call->body, "secret_key"), &why);
     if (e != OK) {
         reply_refuse(req, e, &why);
@@ -123,7 +117,8 @@ void backups_continuous_get(struct http_request *req)
     char earliest[32];
 
     outbox_status(w->cluster, &now);
-    if (now.state == SHIPPING_OFF && shipping_is_on(w)) /* The leader has not reported yet. */
+    if (now.state == SHIPPING_OFF && shipping_is_on(w) &&
+        !*now.problem.text) /* The leader has not reported yet. */
         now.state = SHIPPING_STARTING;
     json_t *problem =
         *now.problem.text ? json_text_foreign(now.problem.text, strlen(now.problem.text)) : NULL;

@@ -12,7 +12,7 @@
 
 enum { BACKUP_INTERVAL_MS = 24 * 3600 * 1000, BACKUP_KEEP = 14, BACKUPS_PER_REHEARSAL = 7 };
 
-/* The setting "backup". The job `backup_setup` also stores the last three members there. */
+/* The setting "backup". The job `backup_setup` also stores `storage` and the last three members there. */
 struct backup_plan {
     const char *storage; /* NULL: there is no schedule */
     int64_t interval_ms, keep;

@@ -11,7 +11,13 @@
 bool shipping_is_on(const struct worker *w);
 /* How far back a restore can go. With 0, only the newest state is whole, and no object is kept for it. */
 int64_t shipping_period_ms(const struct worker *w);
-const char *shipping_storage(const struct worker *w); /* The name is valid until the next setting_now. */
+/* The name is valid until this thread's next call, or its next setting_now. */
+const char *shipping_storage(const struct worker *w);
+/* True if nobody has chosen a location, and the log goes to another one because `default` is unusable. */
+bool shipping_replaces_default(const struct worker *w);
+/* These two read a value of the setting "backup", and give NULL if it has no such location. */
+const char *backup_setting_schedule(const json_t *setting);
+const char *backup_setting_log(const json_t *setting);
 /* False if the log is off or goes elsewhere, and while changes wait because the shipper fails or hangs.
  * `reached_before` is the previous answer, which may be that of another process. */
 bool shipping_reaches(const struct worker *w, const char *storage, bool reached_before);

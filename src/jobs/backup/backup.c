@@ -24,6 +24,7 @@
 #include "pantera/meta/backup.h"
 #include "pantera/meta/replay.h"
 #include "pantera/registry.h"
+#include "pantera/registry/shipping.h"
 #include "src/jobs/backup/continuous/log.h"
 #include "src/jobs/backup/upgrade/upgrade.h"
 #include "src/jobs/owners.h"
@@ -132,6 +133,14 @@ int replica_duplicate(struct job *j, const struct meta_copy *copy, const char *p
     return -1;
 }
 
+static bool has_full_backup(const struct catalog *c)
+{
+    for (const struct backup_entry *b = c->entries; b < c->entries + c->count; b++)
+        if (b->archived || (b->complete && !b->metadata_only))
+            return true;
+    return false;
+}
+
 /* A base needs no objects, because the collector keeps those of the whole period. */
 static enum err note_place_in_line(struct backup *b, struct meta_reader *frozen, struct why *why)
 {
@@ -146,6 +155,9 @@ static enum err note_place_in_line(struct backup *b, struct meta_reader *frozen,
                                   (json_int_t)h.index, "batch_id", (json_int_t)h.batch_id, "chain",
                                   (json_int_t)h.chain));
     json_object_set_new(b->manifest, "sync_flag", json_true());
+    json_object_set_new(b->manifest, "replaces_default",
+                        json_boolean(shipping_replaces_default(&b->job->worker)));
+    json_object_set_new(b->job->progress, "sees_full_backup", json_boolean(has_full_backup(&b->earlier)));
     json_object_set_new(b->manifest, "automatic", json_boolean(b->job->worker.config->backup_automatic));
     return OK;
 }
@@ -162,6 +174,8 @@ static void note_for_choice(struct backup *b, struct meta_reader *frozen)
     json_object_set_new(b->manifest, "oldest_key", json_string(oldest->id));
     json_object_set_new(b->manifest, "empty", json_boolean(meta_unused(frozen, &ignored) == OK));
     json_object_set_new(b->manifest, "storage", json_string(json_get_text(b->job->args, "storage")));
+    if (!b->line && shipping_is_on(&b->job->worker))
+        json_object_set_new(b->manifest, "log_storage", json_string(shipping_storage(&b->job->worker)));
 }
 
 static enum object_scope scope_of(const struct backup *b)
@@ -526,8 +540,9 @@ enum err job_backup(struct job *j, struct why *why)
     else if (e == ERR_NO_SPACE)
         job_warn(j, "if the backup storage is full, add space or retry with a smaller --keep");
     if (e == OK)
-        json_object_set_new(
-            j->progress, "location",
-            json_pack("{s:s?}", "risk", backup_location_risk(j, json_get_text(j->args, "storage"))));
+        json_object_set_new(j->progress, "location",
+                            json_pack("{s:s?}", "risk",
+                                      backup_location_risk(j, json_get_text(j->args, "storage"),
+                                                           json_get_text(j->progress, "backup"))));
     return e;
 }

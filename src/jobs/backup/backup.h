@@ -63,8 +63,8 @@ enum err backups_mark_lost(const struct copying *c, struct catalog *catalog, str
 
 /* --- distance.c --- */
 /* Completes the sentence "The location …" if one failure could destroy it together with the database or the
- * files. Otherwise returns NULL. */
-const char *backup_location_risk(struct job *j, const char *storage);
+ * files. Otherwise returns NULL. `backup` is the name of one that is there. */
+const char *backup_location_risk(struct job *j, const char *storage, const char *backup);
 
 /* --- lineage.c --- */
 /* Sets `is_ours` of the backups that this cluster has made or inherited. Bases do not count. */

@@ -377,7 +377,9 @@ static enum err copy_objects(struct restore *r, struct why *why)
 /* A period from the first cluster's configuration file is not part of the restored metadata. */
 static void continuous_backup_warn(struct restore *r)
 {
-    const struct worker restored = { .reader = r->metadata, .config = r->job->worker.config };
+    const struct worker restored = { .reader = r->metadata,
+                                     .config = r->job->worker.config,
+                                     .cluster = r->job->worker.cluster };
 
     if (!shipping_is_on(&restored))
         job_warn(r->job, "the continuous backup is off on this cluster; to continue it, set "

@@ -12,6 +12,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
+#include "pantera/jobs/backup_plan.h"
 #include "pantera/meta/artifacts/blob.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/replay.h"
@@ -203,7 +204,10 @@ static enum err verify_continuous(struct job *j, struct blob_store *s, const str
             "this cluster does not have the key to decrypt the backup log; specify a single backup to "
             "verify, or check the log with `pantera backup restore %.50s --dry-run --key-file FILE`",
             storage);
-    e = e ? e : log_verify(j, s, c, &log_is_bad, why);
+    /* Without a period, only the newest state is promised, and a later base heals a gap before it. */
+    bool only_newest =
+        is_this_cluster(j, base->cluster) && ships_to(j, storage) && !shipping_period_ms(&j->worker);
+    e = e ? e : log_verify(j, s, c, only_newest ? base : c->entries, &log_is_bad, why);
     if (e == OK && (base_is_bad || log_is_bad) && is_this_cluster(j, base->cluster) && ships_to(j, storage))
         e = base_order(j, storage, why);
     return e;
@@ -285,7 +289,9 @@ static enum err verify_chosen(struct job *j, struct blob_store *s, const struct 
     if (e)
         return e;
     e = catalog_choose(c, name ? name : own_newest(j, c), &backup, why);
-    if ((e == ERR_NOT_FOUND || err_is_archived(e, why)) && base)
+    const char *of_schedule = backup_plan_get(j->worker.reader, &j->arena).storage;
+    bool expects_one = of_schedule && strcmp(of_schedule, json_get_text(j->args, "storage")) == 0;
+    if (((e == ERR_NOT_FOUND && !expects_one) || err_is_archived(e, why)) && base)
         return OK;
     if (e == OK && !name)
         e = verify_later_log(j, s, c, backup, why);

@@ -3,6 +3,7 @@
  * the checks here depend on other rows. */
 #include "pantera/meta/repositories/alias.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "pantera/base/buf.h"
@@ -124,6 +125,23 @@ void alias_stores(struct meta_reader *r, struct arena *a, const char ***ret, uns
     }
     sql_end(q);
     *ret_count = n;
+}
+
+bool alias_first_usable(struct meta_reader *r, bool must_be_shared, char ret[ALIAS_NAME_BYTES])
+{
+    struct sql *q =
+        sql_query(r,
+                  "SELECT name FROM storage_alias s WHERE repo = '' AND deleted_ms IS NULL "
+                  "AND (NOT ? OR config ->> '$.type' <> 'fs' OR config ->> '$.shared') "
+                  "AND (name = 'default' OR EXISTS (SELECT 1 FROM repository WHERE storage = s.name)) "
+                  "ORDER BY name = 'default' DESC, created_ms, name LIMIT 1",
+                  (int64_t)must_be_shared);
+    bool found = sql_row(q);
+
+    if (found)
+        snprintf(ret, ALIAS_NAME_BYTES, "%s", sql_str(q, 0, NULL));
+    sql_end(q);
+    return found;
 }
 
 unsigned alias_main_buckets(struct meta_reader *r, struct arena *a, const char **ret, unsigned limit)

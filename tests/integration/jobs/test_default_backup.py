@@ -74,3 +74,45 @@ def test_a_new_cluster_keeps_the_key_that_it_finds(make_node):
     shutil.rmtree(data / "raft")
     node.start()
     assert [path.read_bytes() for path in data.glob("cluster.key.before-*")] == [key]
+
+
+def test_a_backup_elsewhere_gets_later_revocations_from_the_default_log(make_node, tmp_path):
+    place = {"type": "fs", "path": str(tmp_path / "backups")}
+    first = Operator(make_node(on_folder(tmp_path / "storage"), DEFAULTS))
+    first.admin.put("/files/a", b"a")
+    first.admin.put_user("leaver", roles=["reader"])
+    first.admin.must("PUT", "/storages/backups", place)
+    wait_shipped(first.admin)
+    first.run("backup", "create", "backups")
+    first.admin.must("DELETE", "/users/leaver")
+    wait_shipped(first.admin)
+    first.node.kill()
+
+    second = Operator(make_node(None, DEFAULTS), first.node)
+    said = second.run("backup", "restore", place["path"], "--key-file", "cluster.key")
+    assert "leaver" in said and "the continuous backup in 'default' is newer" in said
+    second.run("login")
+    assert second.admin.api("GET", "/users/leaver").status == 404
+
+
+def test_a_cluster_whose_default_folder_is_not_shared_uses_its_real_storage(make_cluster, tmp_path):
+    def without_storage(node):
+        del node.config["storage"]
+        node.env |= DEFAULTS
+
+    admin = make_cluster(prepare=without_storage).nodes[0].admin()
+    admin.must("PUT", "/storages/main", {"type": "fs", "path": str(tmp_path / "main"), "shared": True})
+    admin.must("PUT", "/repositories/libs", {"repo": {"type": "file", "storage": "main"}})
+    admin.must("PUT", "/settings/backup", {"storage": None, "period": 0})
+    admin.put("/libs/a", b"a")
+    assert wait_state(admin, "shipping")["storage"] == "main"
+
+
+def test_a_neighbours_log_is_a_warning(make_node, tmp_path):
+    first, second = (Operator(make_node(on_folder(tmp_path / "storage"), DEFAULTS)) for _ in range(2))
+    first.admin.put("/files/a", b"a")
+    wait_shipped(first.admin)
+    second.admin.put("/files/b", b"b")
+    wait_until("the warning", lambda: "has no backup" in (shipping_status(second.admin)["problem"] or ""))
+    assert shipping_status(second.admin)["state"] == "off"
+    wait_until("no failure", lambda: second.cli.start("status").wait() == 0, 30, 0.3)

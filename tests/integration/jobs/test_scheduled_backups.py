@@ -3,6 +3,7 @@
 import contextlib
 import json
 import pathlib
+import shutil
 import subprocess
 
 import pytest
@@ -110,6 +111,42 @@ def test_backups_beside_the_files_are_not_good(make_node, service, tmp_path):
         assert status_line(operator).startswith("warning") and state(operator) == "exposed"
 
 
+def test_another_endpoint_does_not_make_another_bucket(make_node, service):
+    operator = operator_of(make_node({"storage": service.storage("live")}, DEFAULTS))
+    operator.admin.put("/files/a", b"a")
+    access = service.storage(endpoint=service.endpoint.replace("127.0.0.1", "localhost"))
+    pathlib.Path(operator.cli.home, "access.json").write_text(json.dumps(access), encoding="ascii")
+    for _ in range(2):  # Repeating the command is no conflict.
+        said = operator.run("backup", "setup", f"s3://{service.bucket}/other", "--file", "access.json", *KEY)
+        assert "same bucket as the files" in said
+
+
+def test_an_older_configuration_file_leaves_the_backups_alone(make_node, service):
+    operator = operator_of(make_node({"storage": service.storage()}, DEFAULTS))
+    operator.admin.put("/files/a", b"a")
+    document = {"source": "git", "settings": {"backup": {"period": "PT0S", "storage": "default"}}}
+    pathlib.Path(operator.cli.home, "old.json").write_text(json.dumps(document), encoding="ascii")
+    operator.run("backup", "setup", "s3://acme-backups", *KEY)
+    operator.run("config", "apply", "-f", "old.json")
+    operator.run("config", "diff", "-f", "old.json")
+    wait_shipped(operator.admin)
+    status = shipping_status(operator.admin)
+    assert status["storage"] == "backups" and status["full_backups"]["scheduled"]
+    operator.run("backup", "restore", "backups", "--dry-run")
+
+
+def test_backups_that_are_gone_are_made_again(make_node, tmp_path):
+    operator = operator_of(make_node(None, DEFAULTS))
+    operator.admin.put("/files/a", b"the only file")
+    operator.run("backup", "setup", str(tmp_path / "first"), *KEY)
+    shutil.rmtree(tmp_path / "first/backups")
+    operator.run("backup", "verify", "backups", code=1)
+    wait_until("a backup in its place", lambda: objects(tmp_path / "first", b"the only file"), 90, 0.2)
+
+    operator.run("storage", "put", "backups", "type=fs", f"path={tmp_path}/second", "--force")
+    wait_until("a backup at the new address", lambda: objects(tmp_path / "second", b"the only file"), 90, 0.2)
+
+
 def test_a_wrong_place_or_key_changes_nothing(make_node, service, tmp_path):
     operator = operator_of(make_node({"storage": service.storage()}, DEFAULTS))
     other = pathlib.Path(make_node().data, "cluster.key").read_text(encoding="ascii")
@@ -142,6 +179,10 @@ def test_the_verdict_follows_keys_damage_and_age(make_node, service, tmp_path):
     operator.run("backup", "setup", "s3://acme-backups", *KEY)
     assert state(operator) == "good"
 
+    pathlib.Path(operator.cli.home, "wrong.key").write_text(f"{'0' * 8} {'0' * 64}\n", encoding="ascii")
+    operator.run("backup", "restore", "backups", "--dry-run", "--key-file", "wrong.key", code=1)
+    assert state(operator) == "good"
+
     operator.run("cluster", "rotate-key")
     wait_verdict(operator, "key_not_saved")
     assert "lacks this cluster's key" in operator.run("backup", "setup", "backups", *KEY, code=1)
@@ -154,7 +195,7 @@ def test_the_verdict_follows_keys_damage_and_age(make_node, service, tmp_path):
     assert status_line(operator).startswith("failing The last rehearsal")
     operator.run("backup", "setup", "backups", *KEY)
 
-    operator.run("settings", "set", "backup", "to=null")
+    operator.run("settings", "set", "backup", "interval=0")
     clock.set("+3d")
     assert state(operator_of(operator.node)) == "old"
 
@@ -166,6 +207,7 @@ def test_the_schedule_prunes_only_its_own_backups(make_node, tmp_path):
     (scheduled,) = names(operator)
     operator.run("backup", "create", "backups")
     by_hand = names(operator)[0]
+    assert "made yourself (1)" in operator.run("backup", "setup", "backups", *KEY)
 
     operator.run("settings", "set", "backup", "interval=1s", "keep=2")
     wait_until("pruning", lambda: scheduled not in names(operator), 60, 0.2)

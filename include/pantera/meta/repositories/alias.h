@@ -35,6 +35,10 @@ void alias_list(struct meta_reader *r, struct arena *a, int64_t repo_id, struct 
                 unsigned *ret_count);
 /* The stores of all aliases, also of deleted ones that still have objects. */
 void alias_stores(struct meta_reader *r, struct arena *a, const char ***ret, unsigned *ret_count);
+/* Finds "default", or else the oldest global store that a repository uses. With `must_be_shared`, a folder
+ * counts only if all nodes have it. */
+enum { ALIAS_NAME_BYTES = 256 };
+bool alias_first_usable(struct meta_reader *r, bool must_be_shared, char ret[ALIAS_NAME_BYTES]);
 /* Finds the global stores of the type s3 that matter most: "default", then those with the most repositories.
  * Returns how many names it has put into `ret`. */
 unsigned alias_main_buckets(struct meta_reader *r, struct arena *a, const char **ret, unsigned limit);

@@ -140,6 +140,40 @@ static enum err log_compare(struct comparison *c, struct why *why)
     return e;
 }
 
+/* The operator may have lost that location, so this only warns if it cannot be read. */
+static enum err other_log_compare(struct comparison *c, struct why *why)
+{
+    struct rewind *r = c->rewind, other;
+    const char *storage = json_string_at(r->backup->manifest, "log_storage");
+    bool is_older = true;
+
+    if (!storage || !r->keys || lines_have_cluster(&r->lines, r->backup->cluster))
+        return OK;
+    enum err e = other_log_open(r, storage, c->path, &other, why);
+    if (e != OK && e != ERR_CANCELED)
+        job_warn(c->job, "cannot read the continuous backup in '%s', which has any later revocations: %s",
+                 storage, why_text(why, e));
+    if (e != OK)
+        return e == ERR_CANCELED ? e : OK;
+    const struct backup_entry *base = base_until(&other, NEWEST);
+    if (base)
+        e = log_ends_before(&other, base, r->backup, &is_older, why);
+    if (e == OK && !is_older) {
+        c->rewind = &other;
+        e = log_compare(c, why);
+        c->rewind = r;
+        r->known_ms = other.known_ms;
+        r->key_id = arena_strdup(&c->job->arena, other.key_id);
+        if (!json_string_at(c->job->args, "backup") && !r->of_this_cluster)
+            job_warn(c->job,
+                     "the continuous backup in '%s' is newer than this backup. To keep the latest uploads "
+                     "too, restore from there",
+                     storage);
+    }
+    other_log_release(&other);
+    return e;
+}
+
 /* --- plain backups --- */
 
 /* Registries may share a storage and even a key file, so only their descent relates two clusters. */
@@ -266,7 +300,7 @@ enum err later_states_compare(struct rewind *r, const char *path, bool has_later
                             .undone = json_in(&j->arena, json_array()),
                             .seen = json_in(&j->arena, json_object()),
                             .applies = !json_is_false(json_object_get(j->args, "reapply")) };
-    enum err e = has_later_log ? log_compare(&c, why) : OK;
+    enum err e = has_later_log ? log_compare(&c, why) : other_log_compare(&c, why);
 
     e = e ? e : backups_compare(&c, why);
     if (e == OK && r->of_this_cluster)

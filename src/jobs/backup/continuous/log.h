@@ -131,10 +131,10 @@ job_fn job_ship;
 void backup_location_note(struct job *j, const char *storage);
 
 /* --- log_verify.c --- */
-/* Reads all lines from their oldest bases on, and gives each fault to job_lose. Sets *ret_needs_base if one
+/* Reads the lines from the base `first` on, and gives each fault to job_lose. Sets *ret_needs_base if one
  * comes after the newest base. */
-enum err log_verify(struct job *j, struct blob_store *s, const struct catalog *c, bool *ret_needs_base,
-                    struct why *why);
+enum err log_verify(struct job *j, struct blob_store *s, const struct catalog *c,
+                    const struct backup_entry *first, bool *ret_needs_base, struct why *why);
 
 /* --- log_parts.c --- */
 /* Fails with NOT_FOUND if the storage has no piece of the base's line. */

@@ -11,7 +11,9 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/meta/backup.h"
+#include "pantera/meta/repositories/storage_key.h"
 #include "pantera/meta/setting.h"
+#include "pantera/registry/shipping.h"
 #include "src/jobs/backup/continuous/log.h"
 #include "src/jobs/owners.h"
 
@@ -27,6 +29,9 @@ static bool is_another_storage(const struct walk *w, const char *storage)
 {
     const char *of_base = json_string_at(w->base->manifest, "storage");
 
+    if (storage && strcmp(storage, DEFAULT_STORAGE) == 0 &&
+        json_flag_at(w->base->manifest, "replaces_default"))
+        return false;
     return storage && of_base && strcmp(storage, of_base) != 0 &&
            strcmp(storage, json_get_text(w->job->args, "storage")) != 0;
 }
@@ -98,7 +103,7 @@ enum err log_end_review(const struct walk *w, const char *path, struct log_end *
     struct meta_reader *state = meta_frozen_open(path);
     const json_t *setting = json_in(&w->job->arena, setting_get(state, "backup"));
     const json_t *period = json_object_get(setting, "period");
-    const char *storage = json_string_at(setting, "storage");
+    const char *storage = backup_setting_log(setting);
     bool needs_period = !json_flag_at(w->base->manifest, "automatic");
     enum err e = OK;
 

@@ -32,12 +32,12 @@ static enum err walk_again(struct walk *w, struct why *why)
     return e;
 }
 
-enum err log_verify(struct job *j, struct blob_store *s, const struct catalog *c, bool *ret_needs_base,
-                    struct why *why)
+enum err log_verify(struct job *j, struct blob_store *s, const struct catalog *c,
+                    const struct backup_entry *first, bool *ret_needs_base, struct why *why)
 {
     char time[32];
 
-    for (const struct backup_entry *b = c->entries; b < c->entries + c->count; b++) {
+    for (const struct backup_entry *b = first; b < c->entries + c->count; b++) {
         struct walk w = { .job = j,
                           .store = s,
                           .catalog = c,

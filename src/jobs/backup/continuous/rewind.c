@@ -87,8 +87,8 @@ static bool have_same_log(const struct backup_entry *a, const struct backup_entr
 }
 
 /* A plain backup can be newer than the whole log, for example because shipping was turned off. */
-static enum err log_ends_before(const struct rewind *r, const struct backup_entry *base,
-                                const struct backup_entry *plain, bool *ret, struct why *why)
+enum err log_ends_before(const struct rewind *r, const struct backup_entry *base,
+                         const struct backup_entry *plain, bool *ret, struct why *why)
 {
     struct piece_name end = { .last = base->history.index,
                               .first_ms = batch_id_time(base->history.batch_id) };

@@ -34,6 +34,12 @@ void rewind_release(struct rewind *r);
  * compared_with, and differences as meta_files_compare gives them. */
 enum err later_states_compare(struct rewind *r, const char *path, bool has_later_log, struct why *why);
 
+/* --- other_log.c --- */
+/* Makes *ret a copy of `r` that has the log in the location `storage`. The file has the backup's metadata. */
+enum err other_log_open(const struct rewind *r, const char *storage, const char *path, struct rewind *ret,
+                        struct why *why);
+void other_log_release(struct rewind *other);
+
 /* --- what rewind.c offers to later.c --- */
 #define NEWEST INT64_MAX
 /* Returns the newest base that is not later than `until_ms`, or NULL. */
@@ -43,6 +49,8 @@ const struct line *successor_line(const struct rewind *r);
 int64_t backup_time_ms(const struct backup_entry *b); /* of a plain backup; 0: its manifest is unreadable */
 bool backup_is_usable(const struct rewind *r, const struct backup_entry *b);
 bool has_later_backup(const struct rewind *r, const struct backup_entry *b); /* of the same cluster */
+enum err log_ends_before(const struct rewind *r, const struct backup_entry *base,
+                         const struct backup_entry *plain, bool *ret, struct why *why);
 /* The file has the base already. */
 enum err log_replay(struct rewind *r, const struct backup_entry *base, int64_t until_ms, const char *path,
                     struct walk *ret, struct why *why);

@@ -36,6 +36,7 @@ enum {
     BASE_RETRY_MS_MAX = 15 * 60 * 1000,
     BOOKKEEPING_BYTES_MAX = MIB(1),
     TAIL_PIECES_TRIED = 4,
+    NEIGHBOUR_AFTER_MS = 10000, /* allows for different clocks */
 };
 
 enum flag_state { FLAG_UNKNOWN, FLAG_SET, FLAG_CLEARED };
@@ -47,6 +48,7 @@ struct shipper {
     uint64_t store_generation;
     bool has_line;   /* `shipped` is a place in `line` from which the outbox can continue */
     bool is_foreign; /* Another cluster owns the storage or its log. */
+    bool gives_way; /* That is no fault: nobody has asked for this backup, and that cluster has come first. */
     struct line line;
     struct meta_history shipped; /* the last entry that the storage has */
     bool has_shipped;            /* This round has stored the changes that were waiting. */
@@ -209,11 +211,37 @@ static enum err line_begin(struct shipper *s, struct why *why)
     return e;
 }
 
+/* A cluster that ran beside this one is a neighbour or the original, and not a lost predecessor whose data is
+ * waiting to be restored. */
+static bool log_is_neighbours(struct shipper *s)
+{
+    const struct worker *w = &s->job->worker;
+    struct storage_claim claim;
+    struct why ignored;
+    int64_t marker_ms = 0;
+
+    if (!shipping_is_on(w) || shipping_period_ms(w) > 0)
+        return false;
+    if (takeover_get(w->reader).is_copy)
+        return true;
+    return storage_claim_get(w->reader, s->storage, CLAIM_ARTIFACTS, &claim) &&
+           last_marker_time(s->job, s->store, s->line.cluster, claim.alias_created_ms, &marker_ms,
+                            &ignored) == OK &&
+           marker_ms > claim.alias_created_ms + NEIGHBOUR_AFTER_MS;
+}
+
 static enum err log_owner_check(struct shipper *s, struct why *why)
 {
     enum err e = line_newest(s->job, s->store, &s->line, why);
 
     s->is_foreign = e == OK && line_refuse_foreign(s->job, s->storage, &s->line, why) != OK;
+    s->gives_way = s->is_foreign && log_is_neighbours(s);
+    if (s->gives_way && !takeover_get(s->job->worker.reader).is_copy)
+        fail(
+            why, ERR_CONFLICT,
+            "the database has no backup, because cluster %s keeps its own in storage '%.60s'. Choose another "
+            "place with `pantera backup setup URL`",
+            s->line.cluster, s->storage);
     return s->is_foreign ? ERR_CONFLICT : e;
 }
 
@@ -420,7 +448,7 @@ static void failure_handle(struct shipper *s, enum err e)
 static enum shipping_state state_of(const struct shipper *s, enum err e)
 {
     if (s->is_foreign)
-        return SHIPPING_FOREIGN_LOG;
+        return s->gives_way ? SHIPPING_OFF : SHIPPING_FOREIGN_LOG;
     if (e)
         return SHIPPING_FAILING;
     return s->has_line && s->base.index ? SHIPPING_WORKS : SHIPPING_STARTING;
@@ -461,7 +489,7 @@ static void report(const struct shipper *s, enum err e, const struct why *why)
 
     outbox_status(w->cluster, &last);
     now.index = s->has_line ? s->shipped.index : last.index;
-    if (shipping_is_on(w) && (!s->has_line || !s->base.index))
+    if (shipping_is_on(w) && !s->gives_way && (!s->has_line || !s->base.index))
         now.unsafe_since_ms = last.unsafe_since_ms ? last.unsafe_since_ms : clock_wall_ms();
     if (s->oldest_base_ms && period_ms)
         now.earliest_ms = s->oldest_base_ms > begin_ms ? s->oldest_base_ms : begin_ms;

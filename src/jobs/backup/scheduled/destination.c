@@ -105,6 +105,23 @@ static const char *name_unused(struct meta_reader *r, struct arena *a)
     return name;
 }
 
+/* Repeating a command is no conflict, but only `storage put` tests a change of a location that is in use. */
+static enum err settings_compare(const struct worker *w, struct arena *a, const char *name,
+                                 const json_t *settings, struct why *why)
+{
+    const json_t *stored = json_in(a, alias_config_open(w->reader, cluster_seal_key(w->cluster), name));
+    json_t *changed = json_in(a, json_deep_copy(stored));
+
+    if (!settings)
+        return OK;
+    json_object_update_new(changed, json_deep_copy(settings));
+    if (json_equal(changed, stored))
+        return OK;
+    return fail(why, ERR_CONFLICT,
+                "the storage location '%.60s' has other settings. Change them with `pantera storage put`",
+                name);
+}
+
 static const char *without_last_slashes(struct arena *a, const char *text)
 {
     size_t length = strlen(text);
@@ -137,5 +154,5 @@ enum err backup_destination_find(const struct worker *w, struct arena *a, const 
         return blob_store_check(config, !cluster_alone(w->cluster), why);
     }
     *ret = (struct backup_destination){ row.name, NULL };
-    return OK;
+    return settings_compare(w, a, row.name, settings, why);
 }

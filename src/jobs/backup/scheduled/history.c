@@ -3,9 +3,11 @@
 #include "src/jobs/backup/scheduled/history.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/meta/repositories/alias.h"
 
 int64_t job_age_ms(int64_t wall_ms)
 {
@@ -38,6 +40,34 @@ static void attempts_add_older(struct attempts *all, const struct job_row *row)
         all->passed = *row;
 }
 
+/* Jobs that ended before this time prove nothing any more: the location has been saved since, perhaps with
+ * another address, or the continuous backup has found that its full backups are gone. */
+static int64_t valid_since_ms(struct meta_reader *r, struct arena *a, const char *storage,
+                              const struct job_row *rows, unsigned count)
+{
+    struct alias_row location = { .updated_ms = 0 };
+
+    (void)alias_get(r, a, 0, storage, &location);
+    for (const struct job_row *row = rows; row < rows + count; row++) {
+        if (strcmp(row->kind, "base") != 0)
+            continue;
+        const json_t *args = json_in(a, json_loads(row->args, 0, NULL));
+        const json_t *progress = json_in(a, json_loads(row->progress, 0, NULL));
+        if (strcmp(json_get_text(args, "storage"), storage) == 0 &&
+            json_is_false(json_object_get(progress, "sees_full_backup")))
+            return MAX(row->created_ms, location.updated_ms);
+    }
+    return location.updated_ms;
+}
+
+/* A user's dry run can fail because of its input, such as a wrong key. */
+static bool job_counts(const struct job_row *row, const json_t *args, bool only_scheduled)
+{
+    if (json_flag_at(args, "scheduled"))
+        return true;
+    return !only_scheduled && (strcmp(row->kind, "restore") != 0 || strcmp(row->state, "done") == 0);
+}
+
 struct backup_history backup_history_get(struct meta_reader *r, struct arena *a, const char *storage,
                                          bool only_scheduled)
 {
@@ -46,11 +76,14 @@ struct backup_history backup_history_get(struct meta_reader *r, struct arena *a,
     unsigned count;
 
     job_list(r, a, &rows, &count);
+    int64_t since_ms = valid_since_ms(r, a, storage, rows, count);
+    if (time_is_ahead(since_ms))
+        since_ms = 0;
     for (const struct job_row *row = rows; row < rows + count; row++) {
         const json_t *args = json_in(a, json_loads(row->args, 0, NULL));
         struct attempts *attempts = attempts_of(&h, row->kind, args);
-        if (attempts && strcmp(json_get_text(args, "storage"), storage) == 0 &&
-            (!only_scheduled || json_flag_at(args, "scheduled")))
+        if (attempts && strcmp(json_get_text(args, "storage"), storage) == 0 && row->updated_ms >= since_ms &&
+            job_counts(row, args, only_scheduled))
             attempts_add_older(attempts, row);
     }
     return h;

@@ -4,6 +4,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/meta/setting.h"
+#include "pantera/registry/shipping.h"
 
 static int64_t number_or(const json_t *setting, const char *key, int64_t standard)
 {
@@ -16,7 +17,7 @@ struct backup_plan backup_plan_get(struct meta_reader *r, struct arena *a)
 {
     const json_t *setting = json_in(a, setting_get(r, "backup"));
 
-    return (struct backup_plan){ .storage = json_string_at(setting, "to"),
+    return (struct backup_plan){ .storage = backup_setting_schedule(setting),
                                  .interval_ms = number_or(setting, "interval", BACKUP_INTERVAL_MS),
                                  .keep = number_or(setting, "keep", BACKUP_KEEP),
                                  .setup_job = number_or(setting, "setup_job", 0),

@@ -7,6 +7,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/cluster/outbox.h"
 #include "pantera/jobs/backup_plan.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/secret.h"
@@ -44,6 +45,15 @@ static bool key_is_saved(const struct worker *w, const struct backup_plan *plan)
            (plan->saved_key && strcmp(plan->saved_key, cluster_seal_key(w->cluster)->id) == 0);
 }
 
+/* The shipper uses its location all the time, so it notices an outage long before the next backup. */
+static bool log_fails_in(const struct worker *w, const char *storage)
+{
+    struct shipping_report now;
+
+    outbox_status(w->cluster, &now);
+    return now.state == SHIPPING_FAILING && strcmp(shipping_storage(w), storage) == 0;
+}
+
 static struct backup_safety storage_evaluate(const struct worker *w, struct arena *a,
                                              const struct backup_plan *plan, const char *storage)
 {
@@ -61,6 +71,10 @@ static struct backup_safety storage_evaluate(const struct worker *w, struct aren
                        arena_printf(a, "The last %s in '%s' failed; see `pantera job show %lld`",
                                     failed == &h.backup.ended ? "backup" : "rehearsal of the backups",
                                     storage, (long long)failed->id));
+    if (log_fails_in(w, storage))
+        return verdict(s, "failed", arena_printf(a, "Cannot write to the backup location '%s'", storage));
+    if (!s.backup_ms && !plan->storage)
+        return verdict(s, "none", arena_printf(a, "No backup is known to be in '%s'. Run " SETUP, storage));
     if (!s.backup_ms)
         return verdict(s, "pending",
                        arena_printf(a, "The first backup in '%s' has not finished yet", storage));
@@ -80,7 +94,7 @@ static struct backup_safety storage_evaluate(const struct worker *w, struct aren
                 ? "No recent rehearsal of a restore has finished"
                 : arena_printf(a, "No restore has been rehearsed recently; run `pantera backup setup %s`",
                                storage));
-    if (plan->storage && !key_is_saved(w, plan))
+    if (!key_is_saved(w, plan))
         return verdict(s, "key_not_saved",
                        arena_printf(a,
                                     "A restore needs the current cluster key. Save it, and run `pantera "

@@ -84,7 +84,8 @@ static bool log_is_starting(const struct worker *w)
     struct shipping_report now;
 
     outbox_status(w->cluster, &now);
-    return shipping_is_on(w) && (now.state == SHIPPING_OFF || now.state == SHIPPING_STARTING);
+    return shipping_is_on(w) && !*now.problem.text &&
+           (now.state == SHIPPING_OFF || now.state == SHIPPING_STARTING);
 }
 
 /* Returns the kind of the job that is due, or NULL, and adds its arguments. */

@@ -76,13 +76,36 @@ static enum err foreign_log_check(struct job *j, struct blob_store *store, const
     return e ? e : line_refuse_foreign(j, name, &newest, why);
 }
 
+/* They may be meant to last longer than the schedule's, so the operator decides when they are deleted. */
+static enum err earlier_backups_warn(struct job *j, struct blob_store *store, const char *name,
+                                     struct why *why)
+{
+    struct catalog c;
+    unsigned count = 0;
+    enum err e = catalog_load(j, store, &c, why);
+
+    for (const struct backup_entry *b = c.entries; e == OK && b < c.entries + c.count; b++)
+        count +=
+            is_this_cluster(j, b->cluster) && !b->metadata_only && !json_flag_at(b->manifest, "scheduled");
+    if (count)
+        job_warn(j,
+                 "the schedule never deletes the backups that you have made yourself (%u). When you no "
+                 "longer need "
+                 "them, run `pantera backup create %s --keep %lld`",
+                 count, name, (long long)backup_plan_get(j->worker.reader, &j->arena).keep);
+    catalog_release(&c);
+    return e;
+}
+
 static enum err plan_save(struct job *j, const char *storage, struct why *why)
 {
     const char *configured_to = json_flag_at(j->args, "scheduled") ? json_get_text(j->args, "to") : NULL;
-    json_t *patch = json_pack("{s:s, s:s, s:I, s:s*, s:s*}", "to", storage, "storage", storage, "setup_job",
-                              (json_int_t)j->id, "saved_key", json_string_at(j->args, "saved_key"),
-                              "configured_to", configured_to);
+    json_t *patch =
+        json_pack("{s:s, s:I, s:s*, s:s*}", "to", storage, "setup_job", (json_int_t)j->id, "saved_key",
+                  json_string_at(j->args, "saved_key"), "configured_to", configured_to);
 
+    if (backup_plan_get(j->worker.reader, &j->arena).interval_ms == 0)
+        json_object_set_new(patch, "interval", json_null());
     json_object_set_new(j->progress, "storage", json_string(storage));
     return change(j, "setting.merge", json_pack("{s:s, s:o}", "name", "backup", "patch", patch), why);
 }
@@ -98,6 +121,7 @@ enum err job_backup_setup(struct job *j, struct why *why)
     if (e == OK && to.config)
         e = change(j, "alias.put", json_pack("{s:s, s:O}", "name", to.name, "config", to.config), why);
     e = e ? e : foreign_log_check(j, store, to.name, why);
+    e = e ? e : earlier_backups_warn(j, store, to.name, why);
     blob_store_close(store);
     return e ? e : plan_save(j, to.name, why);
 }
