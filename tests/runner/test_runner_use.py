@@ -123,8 +123,7 @@ def packages_of(*groups):
 
 
 @pytest.mark.parametrize(("name", "more"), [
-    ("quick", {"libcmocka-dev", "mold", "openssl", "python3-aiosmtpd", "python3-pytest",
-               "python3-pytest-xdist", "zstd"}),
+    ("quick", {"libcmocka-dev", "mold", "openssl", "python3", "zstd"}),
     ("unit", {"libcmocka-dev", "gpg", "gpg-agent", "gpgv", "mold"}),
     ("simulation", set())])
 def test_a_part_installs_only_what_it_needs(name, more):

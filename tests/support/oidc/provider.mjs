@@ -68,23 +68,28 @@ const client = (id, secret, more) => ({
 });
 
 // Keycloak's direct access grant.
-const passwordGrant = (provider) => async (ctx, next) => {
+const passwordGrant = (provider) => async (ctx) => {
   const { username, password, totp, scope } = ctx.oidc.params;
   state.asked.push(`grant ${username}`);
   const good = username.startsWith('realm-') && password === 'right';
   if (!good || (username.startsWith('realm-mfa-') && totp !== '654321')) throw new errors.InvalidGrant('wrong');
-  const claims = account(username).claims();
+  const claims = { ...account(username).claims(), sub: username };
   const token = new provider.IdToken(provider.issuer.endsWith(thin) ? { sub: claims.sub } : claims, { ctx });
   token.scope = scope;
   const grant = new provider.Grant({ accountId: username, clientId: ctx.oidc.client.clientId });
   grant.addOIDCScope(scope);
   const access = new provider.AccessToken({ accountId: username, client: ctx.oidc.client, grantId: await grant.save(), scope });
   ctx.body = { access_token: await access.save(), token_type: 'Bearer', id_token: await token.issue({ use: 'idtoken' }) };
-  await next();
 };
 
 const newProvider = (issuer, settings) => {
   const provider = bareProvider(issuer, settings);
+  // The library sets `sub` to the typed name, but the subject must not change with the groups in that name.
+  const { result } = provider.Claims.prototype;
+  provider.Claims.prototype.result = async function withSubject() {
+    const claims = await result.call(this);
+    return claims.sub ? { ...claims, sub: account(claims.sub).claims().sub } : claims;
+  };
   provider.registerGrantType('password', passwordGrant(provider), ['username', 'password', 'totp', 'scope']);
   return provider;
 };
