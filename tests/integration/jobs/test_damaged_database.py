@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """A single node with default settings gets its database back, with the command that its error prints."""
 import contextlib
+import json
 import os
 import pathlib
 import re
 import shlex
 import shutil
 import subprocess
+import uuid
 
 import pytest
 
@@ -77,12 +79,12 @@ class Site(Operator):
         self.admin.put("/files/last", b"the last upload")
         wait_shipped(self.admin)
 
-    def restore(self):
+    def restore(self, code=0):
         """Returns what the command has printed."""
         key = pathlib.Path(self.node.data, "cluster.key").read_text()
         command = advised_command(self.node)
         damaged = {path.name: path.read_bytes() for path in replica_files(self.node)}
-        said = panterad(*command)
+        said = panterad(*command, code=code)
         (aside,) = re.findall(r"The old database is in '(.*)'", said)
         assert {name: pathlib.Path(aside, name).read_bytes() for name in damaged} == damaged
         self.node.start()
@@ -178,3 +180,13 @@ def test_a_missing_backup_is_not_replaced_by_the_stale_one(make_node, tmp_path):
     assert sorted(os.listdir(site.node.data)) == before
     note.unlink()
     assert "has no continuous backup" in panterad(*command, code=1)
+
+
+def test_a_backup_from_before_a_rollback_is_a_partial_restore(make_node):
+    site = Site(make_node(env=DEFAULTS))
+    site.node.kill()
+    identity = pathlib.Path(site.node.data, "node.json")  # A rollback leaves a new cluster in the folder.
+    identity.write_text(json.dumps({**json.loads(identity.read_text()), "cluster_id": str(uuid.uuid4())}))
+    damage_replica(site.node)
+    said = panterad(*advised_command(site.node.start(wait=False)), code=1)
+    assert re.search("partially restored: .* before a later restore or rollback", said)

@@ -154,5 +154,8 @@ enum err log_end_review(const struct walk *w, const char *path, struct log_end *
 /* Gives the time of the cluster's last marker in the storage, or 0 if it has none since about `since_ms`. */
 enum err last_marker_time(struct job *j, struct blob_store *s, const char *cluster, int64_t since_ms,
                           int64_t *ret, struct why *why);
+/* Tells whether another cluster has kept its artifacts in the storage since `since_ms`. */
+enum err later_owner_find(struct job *j, struct blob_store *s, const char *cluster, int64_t since_ms,
+                          bool *ret, struct why *why);
 
 #endif

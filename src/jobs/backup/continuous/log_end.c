@@ -143,3 +143,21 @@ enum err last_marker_time(struct job *j, struct blob_store *s, const char *clust
     blob_list_free(&names);
     return e;
 }
+
+enum err later_owner_find(struct job *j, struct blob_store *s, const char *cluster, int64_t since_ms,
+                          bool *ret, struct why *why)
+{
+    struct marker m = { .time_ms = since_ms };
+    struct blob_list names;
+    char after[MARKER_NAME_SIZE];
+
+    marker_name_new(&m, after);
+    enum err e = store_list_after(j, s, MARKER_FOLDER, after, &names, why);
+    *ret = false;
+    for (size_t i = 0; e == OK && i < names.count; i++)
+        if (marker_read(names.entries[i].name, &m) && !m.is_of_copy &&
+            marker_subject(&m) == CLAIM_ARTIFACTS && m.time_ms < clock_wall_ms() + CLOCK_SKEW_MS)
+            *ret |= strcmp(m.cluster, cluster) != 0;
+    blob_list_free(&names);
+    return e;
+}

@@ -394,6 +394,8 @@ enum err rewind_build(struct rewind *r, const char *path, struct why *why)
         job_lose(r->job, "the changes after %s, because the log cannot be decrypted without cluster.key",
                  r->backup->name);
     }
+    if (e == OK && !job_has_row(r->job))
+        e = own_state_reach(r, why);
     if (e == OK) /* The leader migrates further, unless the upgrade is on hold. */
         e = meta_copy_migrate(path, SCHEMA_FLOOR, why);
     return e ? e : later_states_compare(r, path, newest && !is_newest, why);

@@ -40,6 +40,10 @@ enum err other_log_open(const struct rewind *r, const char *storage, const char 
                         struct why *why);
 void other_log_release(struct rewind *other);
 
+/* --- own_state.c --- */
+/* For `panterad --restore`. Reports a loss if the backup is not of the cluster that ran last. */
+enum err own_state_reach(struct rewind *r, struct why *why);
+
 /* --- what rewind.c offers to later.c --- */
 #define NEWEST INT64_MAX
 /* Returns the newest base that is not later than `until_ms`, or NULL. */
