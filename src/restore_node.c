@@ -4,7 +4,7 @@
  *   start a new cluster in a scratch folder → run the usual restore there → move the node's database and log
  *   aside, and the restored database into their place
  *
- * So the node's own files do not change unless the restore has succeeded. */
+ * So the node's database and log stay in place unless the restore has succeeded. */
 #include "src/restore_node.h"
 
 #include <errno.h>

@@ -410,7 +410,7 @@ static enum err restore_storages(struct restore *r, struct why *why)
     e = e ? e : copy_objects(r, why);
     if (e == OK && !r->is_dry_run)
         e = storage_map_adopt(&r->map, why);
-    if (e == OK && r->rewind.log_cluster)
+    if (e == OK && r->rewind.log_cluster && !r->rewind.has_last_change)
         e = log_outage_report(&r->map, r->source, r->rewind.log_cluster, r->rewind.log_end_ms, why);
     if (e == OK && r->rewind.log_cluster && !r->is_dry_run)
         continuous_backup_warn(r);

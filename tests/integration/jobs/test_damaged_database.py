@@ -102,17 +102,32 @@ class Site(Operator):
         assert "paused" not in self.run("status", code=None)
 
 
-@pytest.mark.parametrize("damage", [damage_replica, pytest.param(damage_log, marks=LONG),
-                                    pytest.param(lose_replica_and_log, marks=LONG)])
-def test_damage_that_is_found_at_the_start(make_node, damage):
+def test_changes_that_the_backup_lacks_come_from_the_raft_log(make_node):
+    site = Site(make_node(env=DEFAULTS))
+    pieces = pathlib.Path(site.node.data, "blobs/backups/log")
+    site.admin.put("/files/first", b"first")
+    wait_shipped(site.admin)
+    shipped = set(pieces.glob("*/*"))
+    site.work()
+    site.node.kill()
+    assert [piece.unlink() for piece in set(pieces.glob("*/*")) - shipped]
+    damage_replica(site.node)
+    site.node.start(wait=False)
+    assert "warning" not in site.restore()
+    site.assert_has_everything()
+    site.run("retention", "run")  # Deletions are not on hold.
+
+
+@pytest.mark.parametrize("damage", [damage_log, pytest.param(lose_replica_and_log, marks=LONG)])
+def test_without_the_raft_log_the_last_changes_are_in_doubt(make_node, damage):
     site = Site(make_node(env=DEFAULTS))
     site.work()
     site.node.kill()
     damage(site.node)
     site.node.start(wait=False)
-    assert "warning" not in site.restore()
+    assert re.search("partially restored: .* after 20.*Raft log is missing or damaged", site.restore(code=1))
+    site.run("backup", "allow-deletions")
     site.assert_has_everything()
-    site.run("retention", "run")  # Deletions are not on hold.
 
 
 @LONG

@@ -291,11 +291,12 @@ enum err log_end_report(struct rewind *r, const struct walk *w, const char *path
             "%s: restore from that storage. Nothing was changed. To restore only the data from before the "
             "move, use `--time %s`",
             end.reason, time);
-    job_lose(r->job, "all changes and revocations after %s, when %s", time, end.reason);
+    if (job_has_row(r->job)) /* For `panterad --restore`, own_state_reach knows what is lost. */
+        job_lose(r->job, "all changes and revocations after %s, when %s", time, end.reason);
     return OK;
 }
 
-static void reached_note(struct rewind *r, int64_t time_ms)
+void reached_note(struct rewind *r, int64_t time_ms)
 {
     r->known_ms = time_ms;
     note_time(r->job, "reached", time_ms);
@@ -317,6 +318,7 @@ static enum err wanted_replay(struct rewind *r, const char *path, bool *ret_is_n
     if (e && reached_ms != r->until_ms)
         return fail(why, e, "%s. Nothing was changed; `--time %s` restores up to the last readable change",
                     cause.text, clock_rfc3339_ms(reached_ms, time));
+    r->reached = w.at;
     reached_note(r, reached_ms);
     job_note(r->job, "entry", (int64_t)w.at.index);
     job_note(r->job, "entries", (int64_t)w.entries);
@@ -395,7 +397,7 @@ enum err rewind_build(struct rewind *r, const char *path, struct why *why)
                  r->backup->name);
     }
     if (e == OK && !job_has_row(r->job))
-        e = own_state_reach(r, why);
+        e = own_state_reach(r, path, why);
     if (e == OK) /* The leader migrates further, unless the upgrade is on hold. */
         e = meta_copy_migrate(path, SCHEMA_FLOOR, why);
     return e ? e : later_states_compare(r, path, newest && !is_newest, why);

@@ -19,7 +19,9 @@ struct rewind {
     /* The restore relies on the log of this cluster being complete up to its end. NULL: it does not. */
     const char *log_cluster;
     int64_t log_end_ms;
+    bool has_last_change; /* The node's Raft log has supplied whatever the backup lacks. */
     /* private */
+    struct meta_history reached;
     int64_t until_ms;
     int64_t known_ms; /* the time of the newest state that the storage is known to have */
 };
@@ -41,10 +43,11 @@ enum err other_log_open(const struct rewind *r, const char *storage, const char 
 void other_log_release(struct rewind *other);
 
 /* --- own_state.c --- */
-/* For `panterad --restore`. Reports a loss if the backup is not of the cluster that ran last. */
-enum err own_state_reach(struct rewind *r, struct why *why);
+/* For `panterad --restore`. Brings the file from the end of the backup to the node's last change, or else
+ * reports a loss. */
+enum err own_state_reach(struct rewind *r, const char *path, struct why *why);
 
-/* --- what rewind.c offers to later.c --- */
+/* --- what rewind.c offers to later.c and own_state.c --- */
 #define NEWEST INT64_MAX
 /* Returns the newest base that is not later than `until_ms`, or NULL. */
 struct backup_entry *base_until(const struct rewind *r, int64_t until_ms);
@@ -60,6 +63,7 @@ enum err log_replay(struct rewind *r, const struct backup_entry *base, int64_t u
                     struct walk *ret, struct why *why);
 enum err log_end_report(struct rewind *r, const struct walk *w, const char *path, struct why *why);
 bool is_fault_of_log(enum err e);
+void reached_note(struct rewind *r, int64_t time_ms);
 void note_time(struct job *j, const char *name, int64_t ms);
 
 #endif
