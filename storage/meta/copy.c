@@ -239,7 +239,7 @@ void meta_copy_close(struct meta_copy *copy)
 
 enum err meta_file_save(int fd, uint64_t size_bytes, const char *path, struct why *why)
 {
-    uint64_t free_bytes, volume_bytes;
+    uint64_t free_bytes, volume_bytes, needed_bytes = size_bytes + 2 * (uint64_t)DISK_RESERVE;
     char partial[4104], wal[4104];
     off_t done = 0;
 
@@ -248,9 +248,9 @@ enum err meta_file_save(int fd, uint64_t size_bytes, const char *path, struct wh
     snprintf(wal, sizeof wal, "%s-wal", path);
     unlink(wal);
     unlink(partial);
-    if (disk_home(&free_bytes, &volume_bytes) && free_bytes < size_bytes + 2 * (uint64_t)DISK_RESERVE)
-        return fail(why, ERR_NO_SPACE, "the data folder has no room for a copy of the database (%llu MiB)",
-                    (unsigned long long)((size_bytes + 2 * (uint64_t)DISK_RESERVE) >> 20));
+    if (disk_home(&free_bytes, &volume_bytes) && free_bytes < needed_bytes)
+        return fail(why, ERR_NO_SPACE, "the data folder needs %llu MiB more for a copy of the database",
+                    (unsigned long long)((needed_bytes - free_bytes) >> 20) + 1);
     int to = open(partial, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     while (to >= 0 && (uint64_t)done < size_bytes && sendfile(to, fd, &done, size_bytes - (uint64_t)done) > 0)
         continue;

@@ -2,6 +2,7 @@
 """With default settings, a backup precedes each migration, and the release that ran before restores it."""
 import hashlib
 import json
+import os
 import pathlib
 import re
 import shutil
@@ -12,6 +13,7 @@ import pytest
 from backup_site import QUICK_GC, objects
 from command_line import UNAVAILABLE
 from disaster_site import NPM, Operator, commands
+from disks import leave
 from pantera import ROOT, Client, wait_until
 from replicas import select
 from shipping import wait_shipped
@@ -178,6 +180,28 @@ def test_a_failing_backup_keeps_the_old_version_and_says_why(make_node, way_out)
         replace(node, TODAY)
     wait_state(node.admin(), "done")
     assert len(upgrade_backups(f"{node.data}/blobs")) == (way_out == "repair")
+
+
+def test_deleting_files_makes_room_for_the_backup(make_node, small_disk):
+    node = make_node(QUICK_GC, start=False)
+    volume = small_disk(300)
+    node.config["home"] = node.data = f"{volume}/data"
+    run_release(node, PREVIOUS.version)
+    admin = node.start().admin()
+    for number in range(5):
+        admin.put(f"/files/{number}", os.urandom(8 << 20))
+    leave(volume, 110)
+    upgrade(node)
+    operator = operator_of(node)
+    wait_state(operator.admin, "waiting")
+    said = operator.run("status", code=6)
+    assert re.search(r"needs \d\d MiB more.*`pantera repo purge", said)
+
+    for number in range(5):
+        assert operator.admin.repo("DELETE", f"/files/{number}").status == 204
+    assert operator.admin.repo("PUT", "/files/large", bytes(60 << 20)).status == 507
+    wait_state(operator.admin, "done")
+    assert len(upgrade_backups(f"{node.data}/blobs")) == 1
 
 
 def test_old_data_is_not_converted_until_it_is_saved(make_node):

@@ -58,7 +58,8 @@ static void cluster_evaluate(struct status_run *run)
     if (json_string_at(cluster, "dispute"))
         status_note(run, STATUS_FAILING, "%s", json_get_text(cluster, "dispute"));
     json_array_foreach (json_get_nested(cluster, "upgrade.waits_for"), i, obstacle)
-        status_note(run, STATUS_WARNING, "The upgrade is waiting: %s", json_get_text(obstacle, "message"));
+        status_note(run, field_is(obstacle, "kind", "backup") ? STATUS_FAILING : STATUS_WARNING,
+                    "The upgrade is waiting: %s", json_get_text(obstacle, "message"));
 }
 
 /* What the operator can do about a shortage. */

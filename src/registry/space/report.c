@@ -8,8 +8,13 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/disk.h"
+#include "pantera/base/json.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/addition.h"
+#include "pantera/meta/backup.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/shortage.h"
+#include "pantera/meta/repositories/store_usage.h"
 #include "pantera/registry/upkeep.h"
 #include "src/registry/internal.h"
 #include "src/registry/space/space.h"
@@ -160,14 +165,35 @@ struct report_round {
     unsigned count, next;
 };
 
+/* A cluster of version 0.8.0 cannot record a shortage, and its upgrade needs room for a backup. So it keeps
+ * the rule of that release: all files that only the default period keeps give way, if that helps. */
+static bool spare_files_must_go(struct meta_reader *r, const json_t *report)
+{
+    struct store_usage spare = store_spare_get(r, json_get_text(report, "store"));
+
+    return spare.files > 0 && !deletions_held(r) &&
+           json_integer_value(json_object_get(report, "last_deletion_id")) != ONLY_CACHES &&
+           (json_flag_at(report, "is_full") ||
+            json_integer_value(json_object_get(report, "lacking_bytes")) <= spare.bytes);
+}
+
 static void reports_send(struct periodic_run *run)
 {
     struct report_round *round = run->state;
+    struct meta_reader *reader = run->worker->reader;
 
     while (round->next < round->count) {
-        json_t *report = report_make(run, round->stores[round->next++]);
-        if (report) {
-            periodic_propose(run, "shortage.report", report, reports_send);
+        const char *store = round->stores[round->next++];
+        json_t *report = json_in(&run->arena, report_make(run, store));
+        if (report && meta_op_available(reader, "shortage.report")) {
+            periodic_propose(run, "shortage.report", json_incref(report), reports_send);
+            return;
+        }
+        if (report && spare_files_must_go(reader, report)) {
+            log_warn("registry",
+                     "storage '%s' is full: purging its deletions early; they can no longer be undone",
+                     store);
+            periodic_propose(run, "deletion.give_way", json_pack("{s:s}", "store", store), reports_send);
             return;
         }
     }

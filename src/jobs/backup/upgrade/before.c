@@ -80,6 +80,14 @@ static void backup_withdraw(struct job *j)
     blob_store_close(s);
 }
 
+static const char *failure_text(struct job *j, enum err e, const struct why *why)
+{
+    const char *advice = ". Add space, or delete files and run `pantera repo purge REPOSITORY`";
+
+    return arena_printf(&j->arena, "storage '%s': %s%s", json_get_text(j->args, "storage"), why_text(why, e),
+                        e == ERR_NO_SPACE ? advice : "");
+}
+
 enum err job_upgrade_backup(struct job *j, struct why *why)
 {
     j->args = json_pack("{s:s}", "storage", shipping_storage(&j->worker));
@@ -92,8 +100,6 @@ enum err job_upgrade_backup(struct job *j, struct why *why)
     retry_ms = e == OK || e == ERR_CANCELED ? 0 : MIN(MAX(2 * retry_ms, RETRY_MS_MIN), RETRY_MS_MAX);
     not_before_ms = clock_mono_ms() + retry_ms;
     if (retry_ms)
-        upgrade_backup_failed(
-            j->worker.cluster,
-            arena_printf(&j->arena, "storage '%s': %s", json_get_text(j->args, "storage"), why_text(why, e)));
+        upgrade_backup_failed(j->worker.cluster, failure_text(j, e, why));
     return e;
 }
