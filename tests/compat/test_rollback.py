@@ -55,7 +55,7 @@ def upgrade_backups(folder):
 
 def roll_back(nodes, program):
     """The steps of the manual that follow `prepare-rollback`. Returns the operator, and what was printed."""
-    (moving,) = re.findall(r"```sh\n(mkdir upgraded\n.*?)```", PAGE, re.S)
+    (moving,) = re.findall(r"```sh\n(kept=upgraded.*?)```", PAGE, re.S)
     for node in nodes:
         assert node.stop() == 0
         subprocess.run(["sh", "-ec", moving], cwd=node.data, check=True)
@@ -65,7 +65,7 @@ def roll_back(nodes, program):
     for node in nodes:
         node.wait_ready(60)
     operator = operator_of(nodes[0])
-    shutil.copy(f"{nodes[0].data}/upgraded/cluster.key", operator.cli.home)
+    shutil.copy(max(pathlib.Path(nodes[0].data).glob("upgraded-*/cluster.key")), operator.cli.home)
     return operator, "".join(operator.run(*words) for words in commands(HEADING, PAGE)[1:])
 
 
@@ -122,6 +122,10 @@ def test_a_finalized_upgrade_is_rolled_back_by_the_manual(make_node):
     upgrade(node)
     wait_shipped(node.admin())
     assert node.admin().get("/files/after-the-rollback").body == b"works"
+
+    operator, _ = roll_back([node], PREVIOUS.program)
+    assert operator.serves("/files/after-the-rollback", b"works")
+    assert len(list(pathlib.Path(node.data).glob("upgraded-*/replica.db"))) == 2
 
 
 @pytest.mark.parametrize("version", [pytest.param(PREVIOUS.version, marks=LONG), "0.7.0",
