@@ -174,6 +174,11 @@ static void rollback_steps_print(struct cli *cli, const json_t *progress)
 
     cli_print_line(
         arena_printf(a,
+                     "This backup has the revocations and blocks up to %s. The rollback undoes later "
+                     "ones without a warning, so if anyone makes one, run this command again.",
+                     json_get_text(progress, "reapplied_until")));
+    cli_print_line(
+        arena_printf(a,
                      "A rollback loses all uploads and other changes after the restore point. To go "
                      "ahead, stop all nodes now, start %s with a new database, and run:",
                      json_get_text(progress, "version")));

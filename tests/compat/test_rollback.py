@@ -7,6 +7,7 @@ import pathlib
 import re
 import shutil
 import subprocess
+from datetime import UTC, datetime
 
 import pytest
 
@@ -69,6 +70,11 @@ def roll_back(nodes, program):
     return operator, "".join(operator.run(*words) for words in commands(HEADING, PAGE)[1:])
 
 
+def reapplied_until(said):
+    (time,) = re.findall(r"revocations and blocks up to (\S+Z)\. .* run this command again", said)
+    return datetime.fromisoformat(time)
+
+
 def assert_is_as_before(operator):
     assert operator.serves("/files/old", b"old")
     assert operator.admin.repo("GET", "/files/new").status == 404
@@ -91,8 +97,8 @@ def use_new_release(node):
 def test_a_finalized_upgrade_is_rolled_back_by_the_manual(make_node):
     node, operator = old_node(make_node)
     operator.admin.put("/files/bad", b"bad")
-    kept, revoked = (operator.admin.must("POST", "/auth/token/generate", {"label": name})
-                     for name in ("kept", "revoked"))
+    kept, revoked, late = (operator.admin.must("POST", "/auth/token/generate", {"label": name})
+                           for name in ("kept", "revoked", "late"))
     upgrade(node)
     assert node.admin().must("GET", "/cluster")["schema"] > PREVIOUS.schema  # as soon as it is ready
     operator = use_new_release(node)
@@ -108,6 +114,9 @@ def test_a_finalized_upgrade_is_rolled_back_by_the_manual(make_node):
     operator = operator_of(node.start())
     said = operator.run(*commands(HEADING, PAGE)[0])
     assert "'revoked'" in said and "1 in files: new" in said and "1 in libs" in said
+    revoked_at = datetime.now(UTC)
+    operator.admin.must("DELETE", f"/auth/tokens/{late['id']}")
+    assert reapplied_until(said) < revoked_at <= reapplied_until(operator.run(*commands(HEADING, PAGE)[0]))
     operator.admin.put("/files/not-rolled-back-yet", b"x")
     wait_shipped(operator.admin)
     assert "-base-" in operator.run("backup", "restore", "default", "--dry-run")
@@ -116,8 +125,8 @@ def test_a_finalized_upgrade_is_rolled_back_by_the_manual(make_node):
     assert "partially" not in said
     assert_is_as_before(operator)
     assert operator.admin.repo("GET", "/files/bad").status == 403
-    clients = [Client(node, token=token["token"]) for token in (kept, revoked)]
-    assert [client.repo("GET", "/files/old").status for client in clients] == [200, 401]
+    clients = [Client(node, token=token["token"]) for token in (kept, revoked, late)]
+    assert [client.repo("GET", "/files/old").status for client in clients] == [200, 401, 401]
 
     upgrade(node)
     wait_shipped(node.admin())

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The job `prepare_rollback` carries the revocations and blocks since an upgrade into the backup from before
  * it, and writes the result as a new backup. The earlier release cannot read the log that has them. Notes in
- * the progress: storage, backup, version, reached, undone, undone_count, reapplied, compared_with,
- * differences. */
+ * the progress: storage, backup, version, reached, undone, undone_count, reapplied, reapplied_until,
+ * compared_with, differences. */
 #include <string.h>
 #include <unistd.h>
 
@@ -22,6 +22,7 @@ struct rollback {
     const char *storage, *path;
     const json_t *manifest; /* of the backup from before the upgrade; NULL: none was found */
     int64_t state_ms;       /* of that backup */
+    int64_t compared_ms;    /* Later restrictions may be missing. */
     json_t *differences;    /* from the running cluster */
 };
 
@@ -74,8 +75,9 @@ static enum err backup_find(struct rollback *r, struct why *why)
 static enum err present_compare(struct rollback *r, json_t *undone, struct why *why)
 {
     const char *newest = arena_printf(&r->job->arena, "%s.newest", r->path);
-    enum err e = meta_copy_save(cluster_data_dir(r->job->worker.cluster), newest, why);
 
+    r->compared_ms = clock_wall_ms();
+    enum err e = meta_copy_save(cluster_data_dir(r->job->worker.cluster), newest, why);
     e = e ? e : meta_restrictions_carry(r->path, newest, true, clock_wall_ms(), undone, why);
     r->differences = json_in(&r->job->arena, json_object());
     e = e ? e : meta_files_compare(r->path, newest, r->differences, why);
@@ -98,6 +100,7 @@ static void result_note(const struct rollback *r, json_t *undone)
                                                json_get_text(r->manifest, "cluster_version"), "reached",
                                                clock_rfc3339_ms(r->state_ms, time), "undone", undone,
                                                "reapplied", true));
+    json_object_set_new(progress, "reapplied_until", json_string(clock_rfc3339_ms(r->compared_ms, time)));
     json_object_set_new(progress, "compared_with", json_string("the running cluster"));
     json_object_set(progress, "differences", r->differences);
 }
