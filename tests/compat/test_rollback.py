@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """With default settings, a backup precedes each migration, and the release that ran before restores it."""
+import contextlib
 import hashlib
 import json
 import os
@@ -54,7 +55,7 @@ def upgrade_backups(folder):
     return {path: manifest for path, manifest in manifests.items() if "upgrade" in manifest}
 
 
-def roll_back(nodes, program):
+def roll_back(nodes, program, code=0):
     """The steps of the manual that follow `prepare-rollback`. Returns the operator, and what was printed."""
     (moving,) = re.findall(r"```sh\n(kept=upgraded.*?)```", PAGE, re.S)
     for node in nodes:
@@ -67,12 +68,18 @@ def roll_back(nodes, program):
         node.wait_ready(60)
     operator = operator_of(nodes[0])
     shutil.copy(max(pathlib.Path(nodes[0].data).glob("upgraded-*/cluster.key")), operator.cli.home)
-    return operator, "".join(operator.run(*words) for words in commands(HEADING, PAGE)[1:])
+    return operator, "".join(operator.run(*words, code=code) for words in commands(HEADING, PAGE)[1:])
 
 
 def reapplied_until(said):
     (time,) = re.findall(r"revocations and blocks up to (\S+Z)\. .* run this command again", said)
     return datetime.fromisoformat(time)
+
+
+def is_superseded(node):
+    with contextlib.suppress(ConnectionError):
+        return b"superseded" in Client(node).repo("GET", "/.ready").body
+    return False
 
 
 def assert_is_as_before(operator):
@@ -135,6 +142,33 @@ def test_a_finalized_upgrade_is_rolled_back_by_the_manual(make_node):
     operator, _ = roll_back([node], PREVIOUS.program)
     assert operator.serves("/files/after-the-rollback", b"works")
     assert len(list(pathlib.Path(node.data).glob("upgraded-*/replica.db"))) == 2
+
+
+def test_a_rollback_names_purged_files_and_can_be_undone(make_node):
+    node, operator = old_node(make_node)
+    operator.admin.put("/files/purged", b"purged")
+    upgrade(node)
+    operator = operator_of(node)
+    operator.admin.put("/files/new", b"new")
+    operator.admin.repo("DELETE", "/files/purged")
+    operator.run("repo", "purge", "files", "--yes")
+    operator.admin.repo("DELETE", "/files/old")
+    said = operator.run(*commands(HEADING, PAGE)[0])
+    assert "deleted versions that return: 1\n    1 in files: old\n" in said
+    assert "may be missing: 1\n    1 in files: purged\n" in said
+
+    roll_back([node], PREVIOUS.program, code=None)  # It is 1 once the purged file has been collected.
+    assert node.stop() == 0
+    (moving,) = re.findall(r"```sh\n(old=rolled-back.*?)```", PAGE, re.S)
+    subprocess.run(["sh", "-ec", f"kept=$(echo upgraded-*)\n{moving}"], cwd=node.data, check=True)
+    node.program = TODAY
+    node.start(wait=False)
+    wait_until("the node is superseded", lambda: is_superseded(node))
+    for words in commands("Undoing a rollback", PAGE):
+        operator.run(*words)
+        if "take-over" in words:
+            node.wait_ready(60)
+    assert operator.serves("/files/new", b"new")
 
 
 @pytest.mark.parametrize("version", [pytest.param(PREVIOUS.version, marks=LONG), "0.7.0",

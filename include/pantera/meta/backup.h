@@ -70,6 +70,9 @@ bool meta_copies_have_forked(const char *path, const char *newest_path);
  * [{name, count, examples}]}. They count the versions of hosted repositories, or files if those have none,
  * and name only the first ones. NOT_IMPLEMENTED: a newer release has changed the tables. */
 enum err meta_files_compare(const char *path, const char *newest_path, json_t *differences, struct why *why);
+/* For a backup without files, after meta_files_compare: sets `purged` to the versions whose content the
+ * newest copy no longer keeps, and takes them out of returning_deleted. */
+enum err meta_purges_compare(const char *path, const char *newest_path, json_t *differences, struct why *why);
 /* meta_restrictions_carry needs grants_are_lost (pantera/auth/loss.h). Set it before the cluster starts. */
 typedef bool meta_rights_lost(const json_t *before, const json_t *after);
 void meta_set_rights_lost(meta_rights_lost *judge);

@@ -20,13 +20,24 @@ enum { REPOSITORIES_NAMED = 50, EXAMPLES = 5 };
 #define IS_REPLACED                                                                                          \
     "(a.blob_id, a.modified_ms) <> (o.blob_id, o.modified_ms) AND (SELECT sha256 FROM newest.blob "          \
     "WHERE id = a.blob_id) IS NOT (SELECT sha256 FROM main.blob WHERE id = o.blob_id)"
+#define IS_PURGED                                                                                            \
+    "EXISTS (SELECT 1 FROM main.blob m LEFT JOIN newest.blob n USING (store, sha256, key) "                  \
+    "WHERE m.id = a.blob_id AND n.id IS NULL)"
 
-static const struct kind {
+struct kind {
     const char *name, *query;
-} kinds[] = {
+};
+
+static const struct kind kinds[] = {
     { "lost_uploads", FILES_OF("newest", "main", "o.path IS NULL OR " IS_REPLACED) },
     { "returning_deleted", FILES_OF("main", "newest", "o.path IS NULL") },
     { "returning_yanked", FILES_OF("main", "newest", "o.yanked AND a.yanked IS NOT 1") },
+    { NULL },
+};
+static const struct kind purge_kinds[] = {
+    { "returning_deleted", FILES_OF("main", "newest", "o.path IS NULL AND NOT " IS_PURGED) },
+    { "purged", FILES_OF("main", "newest", IS_PURGED) },
+    { NULL },
 };
 
 static void count_raise(json_t *object)
@@ -70,16 +81,27 @@ static enum err kind_compare(sqlite3 *db, const struct kind *kind, json_t *diffe
     return e == OK || found ? e : ERR_NOT_IMPLEMENTED;
 }
 
-enum err meta_files_compare(const char *path, const char *newest_path, json_t *differences, struct why *why)
+static enum err kinds_compare(const struct kind *list, const char *path, const char *newest_path,
+                              json_t *differences, struct why *why)
 {
     struct connection c = { .db = NULL };
     struct txn t = { .connection = &c };
 
     arena_init(&t.arena);
     enum err e = copies_open(&t, path, newest_path, why);
-    for (size_t i = 0; e == OK && i < sizeof kinds / sizeof *kinds; i++)
-        e = kind_compare(c.db, &kinds[i], differences, why);
+    for (const struct kind *kind = list; e == OK && kind->name; kind++)
+        e = kind_compare(c.db, kind, differences, why);
     arena_release(&t.arena);
     connection_close(&c);
     return e;
+}
+
+enum err meta_files_compare(const char *path, const char *newest_path, json_t *differences, struct why *why)
+{
+    return kinds_compare(kinds, path, newest_path, differences, why);
+}
+
+enum err meta_purges_compare(const char *path, const char *newest_path, json_t *differences, struct why *why)
+{
+    return kinds_compare(purge_kinds, path, newest_path, differences, why);
 }

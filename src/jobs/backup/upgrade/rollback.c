@@ -81,6 +81,7 @@ static enum err present_compare(struct rollback *r, json_t *undone, struct why *
     e = e ? e : meta_restrictions_carry(r->path, newest, true, clock_wall_ms(), undone, why);
     r->differences = json_in(&r->job->arena, json_object());
     e = e ? e : meta_files_compare(r->path, newest, r->differences, why);
+    e = e ? e : meta_purges_compare(r->path, newest, r->differences, why);
     unlink(newest);
     return e;
 }
