@@ -293,6 +293,11 @@ enum err disk_room(const struct disk *d, int64_t size, struct why *why)
                 d->name, (unsigned long long)(unused >> 20), (unsigned long long)(needed >> 20) + 1);
 }
 
+bool disk_reserve_has_room(const struct disk *d, uint64_t size)
+{
+    return disk_state(d) != DISK_FULL && d->free >= d->reserve / 2 + size;
+}
+
 bool disk_is_same(const struct disk *a, const struct disk *b)
 {
     return a->size && b->size && a->device == b->device;

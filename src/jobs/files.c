@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "pantera/base/limits.h"
+#include "pantera/base/disk.h"
 #include "pantera/base/ids.h"
 #include "pantera/registry/stage.h"
 #include "src/jobs/job.h"
@@ -184,14 +185,13 @@ static void on_put_step(struct blob_put *p, enum err e, const struct why *why, v
     wait_over(arg, e, why);
 }
 
-enum err store_write(struct job *j, struct blob_store *s, const char *key, const void *data, size_t size,
-                     struct why *why)
+static enum err object_write(struct job *j, struct blob_store *s, const char *key, const void *data,
+                             size_t size, struct why *why)
 {
     struct wait written = { .done = false }, finished = { .done = false };
     struct blob_put put;
-    enum err e = blob_room(s, (int64_t)size, why);
+    enum err e = blob_put_begin(s, &put, key, (int64_t)size, 0, why);
 
-    e = e ? e : blob_put_begin(s, &put, key, (int64_t)size, 0, why);
     if (e)
         return e;
     if (size) {
@@ -204,6 +204,24 @@ enum err store_write(struct job *j, struct blob_store *s, const char *key, const
     }
     blob_put_finish(&put, on_put_step, &finished);
     return wait_for(j, &finished, why);
+}
+
+enum err store_write(struct job *j, struct blob_store *s, const char *key, const void *data, size_t size,
+                     struct why *why)
+{
+    enum err e = blob_room(s, (int64_t)size, why);
+
+    return e ? e : object_write(j, s, key, data, size, why);
+}
+
+enum err store_write_urgent(struct job *j, struct blob_store *s, const char *key, const void *data,
+                            size_t size, struct why *why)
+{
+    const struct disk *volume = blob_volume(s);
+
+    if (volume && disk_reserve_has_room(volume, size))
+        return object_write(j, s, key, data, size, why);
+    return store_write(j, s, key, data, size, why);
 }
 
 enum err store_write_test(struct job *j, struct blob_store *s, struct why *why)

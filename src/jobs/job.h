@@ -149,6 +149,9 @@ enum err store_sift(struct job *j, struct blob_store *s, const char *folder,
                     bool (*wanted)(const char *name, void *arg), void *arg, struct why *why);
 enum err store_write(struct job *j, struct blob_store *s, const char *key, const void *data, size_t size,
                      struct why *why);
+/* The same, but may use half of a volume's reserve, so that the log gets the revocations on a full disk. */
+enum err store_write_urgent(struct job *j, struct blob_store *s, const char *key, const void *data,
+                            size_t size, struct why *why);
 /* Writes an empty object, and tries to delete it again. */
 enum err store_write_test(struct job *j, struct blob_store *s, struct why *why);
 enum err store_put_json(struct job *j, struct blob_store *s, const char *key, const json_t *value,

@@ -36,6 +36,8 @@ enum disk_state disk_state(const struct disk *d);
 /* NO_SPACE, with a sentence for the client, unless the volume has room for `size` more bytes (-1:
  * unknown) besides its reserve. */
 enum err disk_room(const struct disk *d, int64_t size, struct why *why);
+/* True if `size` more bytes leave half of the reserve free. */
+bool disk_reserve_has_room(const struct disk *d, uint64_t size);
 /* How many bytes must be freed before an upload of `size` bytes is accepted. */
 int64_t disk_lack(const struct disk *d, int64_t size);
 bool disk_is_roomy(const struct disk *d); /* More than a quarter of the volume is free. */

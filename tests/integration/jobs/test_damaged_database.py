@@ -13,6 +13,7 @@ import uuid
 import pytest
 
 from disaster_site import NPM, Operator
+from disks import leave
 from pantera import Client, binary, wait_until
 from s3 import S3
 from shipping import wait_shipped
@@ -205,3 +206,13 @@ def test_a_backup_from_before_a_rollback_is_a_partial_restore(make_node):
     damage_replica(site.node)
     said = panterad(*advised_command(site.node.start(wait=False)), code=1)
     assert re.search("partially restored: .* before a later restore or rollback", said)
+
+
+def test_the_log_uses_the_reserve_of_a_full_volume(make_node, small_disk):
+    volume = small_disk(1024)
+    site = Site(make_node({"storage": {"type": "fs", "path": volume}}, DEFAULTS))
+    token = site.admin.must("POST", "/auth/token/generate", {"label": "revoked"})
+    leave(volume, 48)
+    wait_until("a full volume", lambda: site.admin.repo("PUT", "/files/a", b"a").status == 507)
+    site.admin.must("DELETE", f"/auth/tokens/{token['id']}")
+    wait_shipped(site.admin)

@@ -96,7 +96,7 @@ enum err piece_put(struct job *j, struct blob_store *s, const struct line *l, co
              batch_id_time(shipment->entries[0]->batch_id), random);
     seal_in_place(key, piece_key(l, name, object_key), (unsigned char *)b.data + SEAL_AT,
                   b.length - CONTENT_AT);
-    enum err e = store_write(j, s, object_key, b.data, b.length, why);
+    enum err e = store_write_urgent(j, s, object_key, b.data, b.length, why);
     buf_free(&b);
     if (e == OK)
         *at = end;

@@ -38,6 +38,6 @@ enum err sync_flag_set(struct job *j, struct blob_store *s, bool is_synced, stru
         return store_delete(j, s, key, why);
     enum err e = sync_flag_get(j, s, cluster, &exists, why);
     if (e == OK && !exists)
-        e = store_write(j, s, key, "", 0, why);
+        e = store_write_urgent(j, s, key, "", 0, why);
     return e == ERR_CONFLICT ? OK : e; /* The last leader has written it meanwhile. */
 }
