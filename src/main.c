@@ -587,6 +587,7 @@ static enum err start_cluster(struct program *p, struct why *why)
                                  .backs_up_before_upgrade = c->backup_automatic };
     if (p->recover)
         return cluster_recover(&o, p->replace_keys, why);
+    restore_node_refuse_loss(c);
     bool was_used = home_is_used(c);
     crash_handlers_install();
     enum err e = cluster_start(&o, &p->cluster, why);

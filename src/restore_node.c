@@ -36,6 +36,14 @@ static bool has_other_nodes(const struct config *config)
     return config->cluster_listen && config->peer_count > 1;
 }
 
+static bool home_has(const struct config *config, const char *name)
+{
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/%s", config->home, name);
+    return access(path, F_OK) == 0;
+}
+
 void restore_node_advertise(const struct config *config, const char *config_file)
 {
     static char advice[PATH_MAX + 200];
@@ -48,6 +56,17 @@ void restore_node_advertise(const struct config *config, const char *config_file
              "To restore the continuous backup, stop this node and run `panterad %s%s%s--restore`",
              has_file ? "-f " : "", has_file ? path : "", has_file ? " " : "");
     meta_set_damage_advice(advice);
+}
+
+void restore_node_refuse_loss(const struct config *config)
+{
+    if (has_other_nodes(config) || home_has(config, "node.json") || home_has(config, META_FILE) ||
+        !home_has(config, CLUSTER_KEY_FILE) || !home_has(config, BACKUP_LOCATION_FILE))
+        return;
+    log_fatal("main",
+              "'%s/" META_FILE "' is missing, although this folder has been used. %s. To start an empty "
+              "registry instead, use an empty data folder",
+              config->home, meta_damage_advice());
 }
 
 /* The node could not read the files that root creates. */
@@ -66,7 +85,7 @@ static enum err owner_become(const char *home, struct why *why)
     return fail(why, ERR_IO, "cannot become the owner of '%.150s': %s", home, strerror(errno));
 }
 
-static enum err node_check(const struct config *config, struct arena *a, struct why *why)
+static enum err node_check(const struct config *config, struct why *why)
 {
     if (has_other_nodes(config))
         return fail(
@@ -77,7 +96,7 @@ static enum err node_check(const struct config *config, struct arena *a, struct 
     if (e == OK && process_runs_in(config->home))
         return fail(why, ERR_CONFLICT, "this node is running. Stop it first");
     e = e ? e : process_claim(config->home, why);
-    if (e == OK && access(arena_printf(a, "%s/" BACKUP_LOCATION_FILE, config->home), F_OK) != 0)
+    if (e == OK && !home_has(config, BACKUP_LOCATION_FILE))
         return fail(why, ERR_NOT_FOUND,
                     "the node in '%.100s' has no continuous backup, because " BACKUP_LOCATION_FILE
                     " is missing. It starts with the first repository or upload, unless "
@@ -114,7 +133,7 @@ static enum err restore(const struct config *config, struct arena *a, const char
                         struct why *why)
 {
     const char *own_keys = arena_printf(a, "%s/" CLUSTER_KEY_FILE, config->home);
-    bool has_lost_keys = access(own_keys, F_OK) != 0 && config->seal_key_file;
+    bool has_lost_keys = !home_has(config, CLUSTER_KEY_FILE) && config->seal_key_file;
     struct cluster_options o = { .data_dir = arena_printf(a, "%s/restoring", config->home),
                                  .id = config->node_id,
                                  .seal_key_file = has_lost_keys ? config->seal_key_file : own_keys };
@@ -176,7 +195,7 @@ int restore_node(const char *config_file)
     const char *aside =
         arena_printf(&a, "%s/damaged-%.19s", config->home, clock_rfc3339(clock_wall_ms(), time));
     e = cluster_check_library(&why);
-    e = e ? e : node_check(config, &a, &why);
+    e = e ? e : node_check(config, &why);
     if (e == OK) {
         process_limits(config->core_dumps);
         log_init(LOG_ERROR, 0);

@@ -52,6 +52,11 @@ def lose_replica_and_log(node):
     shutil.rmtree(f"{node.data}/raft")
 
 
+def lose_all_but_the_key(node):
+    lose_replica_and_log(node)
+    os.unlink(f"{node.data}/node.json")
+
+
 def advised_command(node):
     """Waits until the node has ended, and returns the command in its last words."""
     wait_until("the end of the node", lambda: not node.alive())
@@ -119,7 +124,8 @@ def test_changes_that_the_backup_lacks_come_from_the_raft_log(make_node):
     site.run("retention", "run")  # Deletions are not on hold.
 
 
-@pytest.mark.parametrize("damage", [damage_log, pytest.param(lose_replica_and_log, marks=LONG)])
+@pytest.mark.parametrize("damage", [lose_all_but_the_key, pytest.param(damage_log, marks=LONG),
+                                    pytest.param(lose_replica_and_log, marks=LONG)])
 def test_without_the_raft_log_the_last_changes_are_in_doubt(make_node, damage):
     site = Site(make_node(env=DEFAULTS))
     site.work()

@@ -95,7 +95,8 @@ static enum err store_refresh(struct shipper *s, struct why *why)
     s->store = NULL;
     s->store_generation = generation;
     s->reviewed_ms = 0; /* The storage may be another place now. */
-    backup_location_note(s->job, s->storage);
+    if (shipping_is_on(&s->job->worker))
+        backup_location_note(s->job, s->storage);
     return registry_store_open(&s->job->worker, s->storage, &s->store, why);
 }
 
