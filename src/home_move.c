@@ -281,6 +281,20 @@ bool home_is_used(const struct config *config)
     return is_used;
 }
 
+static bool home_has_stayed(struct home from, struct home to)
+{
+    return from.name && strcmp(from.name, to.name) == 0 && strcmp(from.real, to.real) == 0;
+}
+
+json_t *home_former_paths(struct arena *a, const struct config *config)
+{
+    struct home from = home_file_read(a, config->home);
+
+    if (!from.name || home_has_stayed(from, home_at(a, config->home)))
+        return json_in(a, json_array());
+    return json_in(a, json_pack("[s, s]", from.name, from.real));
+}
+
 enum err home_move_follow(const struct config *config, struct cluster *cluster, bool was_used,
                           struct why *why)
 {
@@ -293,8 +307,7 @@ enum err home_move_follow(const struct config *config, struct cluster *cluster, 
                       .arena = &a,
                       .from = home_file_read(&a, config->home),
                       .to = home_at(&a, config->home) };
-    bool has_stayed =
-        m.from.name && strcmp(m.from.name, m.to.name) == 0 && strcmp(m.from.real, m.to.real) == 0;
+    bool has_stayed = home_has_stayed(m.from, m.to);
     if (!has_stayed && was_used && cluster_alone(cluster))
         e = locations_follow(&m, why);
     if (!has_stayed && e == OK)

@@ -25,6 +25,7 @@
 #include "pantera/jobs/own_restore.h"
 #include "pantera/meta/scrub.h"
 #include "src/config_apply.h"
+#include "src/home_move.h"
 #include "src/process.h"
 
 #define SEE_MANUAL "see \"A damaged database\" in docs/operate/recovery.md"
@@ -140,7 +141,7 @@ static enum err restore(const struct config *config, struct arena *a, const char
     struct cluster *scratch = NULL;
     enum err e = scratch_start(&o, &scratch, why);
 
-    e = e ? e : own_restore_run(scratch, config, progress, why);
+    e = e ? e : own_restore_run(scratch, config, home_former_paths(a, config), progress, why);
     if (scratch)
         cluster_retire(scratch, 0);
     if (e == OK)

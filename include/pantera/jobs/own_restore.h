@@ -15,8 +15,9 @@
 #define BACKUP_LOCATION_FILE "backup-location.json"
 
 /* Runs the job `restore` on `scratch`, a new single-node cluster with the keys of the node in config->home.
- * After OK, the folder of `scratch` has CLUSTER_RESTORED. `progress` gets the job's progress. */
-MUST_USE enum err own_restore_run(struct cluster *scratch, const struct config *config, json_t *progress,
-                                  struct why *why);
+ * After OK, the folder of `scratch` has CLUSTER_RESTORED. `progress` gets the job's progress.
+ * `former_homes` lists earlier paths of the data folder, whose storage locations have moved with it. */
+MUST_USE enum err own_restore_run(struct cluster *scratch, const struct config *config, json_t *former_homes,
+                                  json_t *progress, struct why *why);
 
 #endif

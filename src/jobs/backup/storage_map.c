@@ -22,6 +22,7 @@
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/secret.h"
 #include "pantera/registry/identity.h"
+#include "src/jobs/backup/continuous/log.h"
 
 /* --- places --- */
 
@@ -261,6 +262,7 @@ static void inherited_load(const struct storage_map *m, const char *name, struct
 
     check(alias_of_store(m->metadata, &m->job->arena, name, &row) == OK);
     ret->inherited = place_of_row(&m->job->arena, name, &row, m->keys);
+    own_location_follow(m->job, ret->inherited.config);
     ret->inherited.is_inherited = true;
     ret->object_store = -1;
     for (unsigned i = 0; i < m->object_stores->count; i++)

@@ -196,7 +196,7 @@ def test_a_missing_backup_is_not_replaced_by_the_stale_one(make_node, tmp_path):
     before = sorted(os.listdir(site.node.data))
 
     shutil.rmtree(tmp_path / "backups")
-    assert "storage 'backups'" in panterad(*command, code=1)
+    assert f"storage 'backups' in '{tmp_path}/backups'" in panterad(*command, code=1)
     note.write_text(stale_note)
     assert "moved to storage 'backups'" in panterad(*command, code=1)
     assert sorted(os.listdir(site.node.data)) == before
@@ -222,3 +222,18 @@ def test_the_log_uses_the_reserve_of_a_full_volume(make_node, small_disk):
     wait_until("a full volume", lambda: site.admin.repo("PUT", "/files/a", b"a").status == 507)
     site.admin.must("DELETE", f"/auth/tokens/{token['id']}")
     wait_shipped(site.admin)
+
+
+def test_a_data_folder_that_has_moved_is_restored(make_node):
+    site = Site(make_node(env=DEFAULTS))
+    site.work()
+    node = site.node
+    node.kill()
+    damage_replica(node)
+    old, node.data = node.data, f"{node.data}-moved"
+    os.rename(old, node.data)
+    node.config["home"] = node.data
+    node.start(wait=False)
+    assert "warning" not in site.restore()
+    site.assert_has_everything()
+    assert not os.path.exists(old)

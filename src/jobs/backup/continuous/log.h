@@ -129,6 +129,8 @@ job_fn job_ship;
 /* --- own_restore.c --- */
 /* Keeps BACKUP_LOCATION_FILE up to date. A failure is only logged. */
 void backup_location_note(struct job *j, const char *storage);
+/* For `panterad --restore`: gives a location that has moved with the data folder its present path. */
+void own_location_follow(struct job *j, json_t *config);
 
 /* --- log_verify.c --- */
 /* Reads the lines from the base `first` on, and gives each fault to job_lose. Sets *ret_needs_base if one
