@@ -45,18 +45,31 @@ static bool home_has(const struct config *config, const char *name)
     return access(path, F_OK) == 0;
 }
 
+static struct {
+    const struct config *config;
+    char command_advice[PATH_MAX + 200];
+} advertised;
+
+/* The backup may begin while the node runs. */
+static const char *damage_advice(void)
+{
+    return home_has(advertised.config, BACKUP_LOCATION_FILE)
+               ? advertised.command_advice
+               : "This node has no continuous backup; " SEE_MANUAL;
+}
+
 void restore_node_advertise(const struct config *config, const char *config_file)
 {
-    static char advice[PATH_MAX + 200];
     char path[PATH_MAX];
 
     if (has_other_nodes(config))
         return;
     bool has_file = config_file && realpath(config_file, path);
-    snprintf(advice, sizeof advice,
+    advertised.config = config;
+    snprintf(advertised.command_advice, sizeof advertised.command_advice,
              "To restore the continuous backup, stop this node and run `panterad %s%s%s--restore`",
              has_file ? "-f " : "", has_file ? path : "", has_file ? " " : "");
-    meta_set_damage_advice(advice);
+    meta_set_damage_advice(damage_advice);
 }
 
 void restore_node_refuse_loss(const struct config *config)
@@ -99,9 +112,9 @@ static enum err node_check(const struct config *config, struct why *why)
     e = e ? e : process_claim(config->home, why);
     if (e == OK && !home_has(config, BACKUP_LOCATION_FILE))
         return fail(why, ERR_NOT_FOUND,
-                    "the node in '%.100s' has no continuous backup, because " BACKUP_LOCATION_FILE
-                    " is missing. It starts with the first repository or upload, unless "
-                    "meta.backup.automatic is false",
+                    "'%.60s' has no continuous backup, because " BACKUP_LOCATION_FILE
+                    " is missing. It is off while the registry is empty, until an upgrade from 0.8.0 has "
+                    "finished, and if meta.backup.automatic is false",
                     config->home);
     return e;
 }

@@ -16,7 +16,7 @@
 #include "storage/meta/internal.h"
 
 static void (*_Atomic damage_handler)(const char *dir);
-static const char *damage_advice = "If no other member has an intact copy, see docs/operate/recovery.md";
+static const char *(*damage_advice)(void);
 static _Thread_local bool expects_fit;
 
 /* Another program can fill the volume between two measurements, and SQLite cannot repeat a failed COMMIT. */
@@ -51,14 +51,15 @@ void meta_on_damage(void (*handler)(const char *dir))
     atomic_store(&damage_handler, handler);
 }
 
-void meta_set_damage_advice(const char *advice)
+void meta_set_damage_advice(const char *(*advice)(void))
 {
     damage_advice = advice;
 }
 
 const char *meta_damage_advice(void)
 {
-    return damage_advice;
+    return damage_advice ? damage_advice()
+                         : "If no other member has an intact copy, see docs/operate/recovery.md";
 }
 
 void connection_expect_fit(bool on)
@@ -97,7 +98,7 @@ void connection_die(sqlite3 *db, const char *what)
         log_fatal("storage", "%s: %s (%d)", what, sqlite3_errmsg(db), sqlite3_extended_errcode(db));
     if (!handler)
         log_fatal("storage", "'%s' is damaged (%s). %s. The failed step was: %s", path, sqlite3_errmsg(db),
-                  damage_advice, what);
+                  meta_damage_advice(), what);
     log_error("storage", "'%s' is damaged. %s: %s", path, sqlite3_errmsg(db), what);
     snprintf(dir, sizeof dir, "%.*s", (int)(strlen(path) - strlen("/" META_FILE)), path);
     handler(dir);

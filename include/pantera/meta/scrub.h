@@ -31,9 +31,9 @@ enum err meta_inspect_replica(const char *dir, bool (*goes_on)(void *arg), void 
 /* If any thread meets a page of a replica that it cannot read, it calls `handler`, which must not return.
  * Without a handler the process ends. Call this before the replica is opened. */
 void meta_on_damage(void (*handler)(const char *dir));
-/* The sentence that tells the operator what to do about a damaged database. The setter borrows the text, and
- * must be called before other threads start. */
-void meta_set_damage_advice(const char *advice);
+/* The sentence that tells the operator what to do about a damaged database. Call the setter before
+ * other threads start. Any thread may call `advice`. */
+void meta_set_damage_advice(const char *(*advice)(void));
 const char *meta_damage_advice(void);
 
 #endif

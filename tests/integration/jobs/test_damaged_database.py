@@ -237,3 +237,12 @@ def test_a_data_folder_that_has_moved_is_restored(make_node):
     assert "warning" not in site.restore()
     site.assert_has_everything()
     assert not os.path.exists(old)
+
+
+def test_a_node_without_a_backup_does_not_advise_the_command(make_node):
+    node = make_node()
+    node.kill()
+    damage_replica(node)
+    node.start(wait=False)
+    wait_until("the end of the node", lambda: not node.alive())
+    assert "has no continuous backup" in node.tail(3) and "--restore" not in node.tail(3)

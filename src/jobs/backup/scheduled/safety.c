@@ -9,6 +9,7 @@
 #include "pantera/base/json.h"
 #include "pantera/cluster/outbox.h"
 #include "pantera/jobs/backup_plan.h"
+#include "pantera/meta/addition.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/secret.h"
 #include "pantera/registry/shipping.h"
@@ -136,5 +137,9 @@ struct backup_safety backup_safety_get(const struct worker *w, struct arena *a)
         return verdict(
             none, "none",
             "Only the database is backed up, so losing the storage would lose your files. Run " SETUP);
+    if (w->config->backup_automatic && !meta_job_available(w->reader, "backup_setup"))
+        return verdict(none, "none",
+                       "There is no backup of your files, and the continuous backup of the database starts "
+                       "only when the upgrade has finished");
     return verdict(none, "none", "There is no backup of your files. Run " SETUP);
 }
