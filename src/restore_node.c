@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "pantera/base/clock.h"
@@ -31,6 +32,7 @@
 #define SEE_MANUAL "see \"A damaged database\" in docs/operate/recovery.md"
 
 enum { LEADER_WAIT_MS = 60000, POLL_INTERVAL_US = 10000, OPEN_FOLDERS_MAX = 8 };
+enum { FREE_BYTES_MIN = 8 << 20 }; /* one segment of the scratch cluster's log */
 
 static bool has_other_nodes(const struct config *config)
 {
@@ -117,6 +119,22 @@ static enum err node_check(const struct config *config, struct why *why)
                     "finished, and if meta.backup.automatic is false",
                     config->home);
     return e;
+}
+
+/* The scratch cluster would fail too, but with errors that do not name the cause. */
+static enum err needs_check(const struct config *config, struct why *why)
+{
+    struct statvfs volume;
+
+    if (!home_has(config, CLUSTER_KEY_FILE) && !config->seal_key_file)
+        return fail(why, ERR_NOT_FOUND,
+                    "'%.150s/" CLUSTER_KEY_FILE "' is missing. Put your copy of the cluster key there",
+                    config->home);
+    if (statvfs(config->home, &volume) == 0 && volume.f_bavail * volume.f_frsize < FREE_BYTES_MIN)
+        return fail(why, ERR_NO_SPACE,
+                    "the volume of '%.150s' is full. Make room for a second database and its log",
+                    config->home);
+    return OK;
 }
 
 static int entry_remove(const char *path, const struct stat *entry, int type, struct FTW *walk)
@@ -210,6 +228,7 @@ int restore_node(const char *config_file)
         arena_printf(&a, "%s/damaged-%.19s", config->home, clock_rfc3339(clock_wall_ms(), time));
     e = cluster_check_library(&why);
     e = e ? e : node_check(config, &why);
+    e = e ? e : needs_check(config, &why);
     if (e == OK) {
         process_limits(config->core_dumps);
         log_init(LOG_ERROR, 0);

@@ -13,7 +13,7 @@ import uuid
 import pytest
 
 from disaster_site import NPM, Operator
-from disks import leave
+from disks import fill, leave
 from pantera import Client, binary, wait_until
 from s3 import S3
 from shipping import wait_shipped
@@ -200,6 +200,8 @@ def test_a_missing_backup_is_not_replaced_by_the_stale_one(make_node, tmp_path):
     note.write_text(stale_note)
     assert "moved to storage 'backups'" in panterad(*command, code=1)
     assert sorted(os.listdir(site.node.data)) == before
+    os.unlink(f"{site.node.data}/cluster.key")
+    assert "cluster.key' is missing" in panterad(*command, code=1)
     note.unlink()
     assert "has no continuous backup" in panterad(*command, code=1)
 
@@ -246,3 +248,14 @@ def test_a_node_without_a_backup_does_not_advise_the_command(make_node):
     node.start(wait=False)
     wait_until("the end of the node", lambda: not node.alive())
     assert "has no continuous backup" in node.tail(3) and "--restore" not in node.tail(3)
+
+
+def test_a_full_disk_is_named(small_disk, tmp_path):
+    home = pathlib.Path(small_disk(16))
+    for name in ("cluster.key", "backup-location.json"):
+        (home / name).touch()
+    home.chmod(0o700)
+    fill(home)
+    (tmp_path / "pantera.yml").write_text(f"meta:\n  home: {home}\n")
+    said = panterad("-f", tmp_path / "pantera.yml", "--restore", code=1)
+    assert "is full" in said and "The database was not replaced" in said
