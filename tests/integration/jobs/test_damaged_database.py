@@ -259,3 +259,16 @@ def test_a_full_disk_is_named(small_disk, tmp_path):
     (tmp_path / "pantera.yml").write_text(f"meta:\n  home: {home}\n")
     said = panterad("-f", tmp_path / "pantera.yml", "--restore", code=1)
     assert "is full" in said and "The database was not replaced" in said
+
+
+@LONG
+def test_a_backup_from_before_the_last_restore_is_not_another_clusters(make_node):
+    site = Site(make_node(env=DEFAULTS))
+    site.run("backup", "create", "default", "--metadata-only")
+    for name in ("first", "second"):
+        site.admin.put(f"/files/{name}", b"x")
+        wait_shipped(site.admin)
+        site.node.kill()
+        damage_replica(site.node)
+        site.node.start(wait=False)
+        assert "another cluster" not in site.restore()

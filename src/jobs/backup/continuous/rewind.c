@@ -16,6 +16,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/meta/backup.h"
+#include "src/jobs/backup/upgrade/upgrade.h"
 
 /* False for the restoring cluster's own backups and log, unless the restore asks for them. */
 static bool cluster_is_eligible(const struct rewind *r, const char *cluster)
@@ -157,13 +158,22 @@ static const char *plain_newest(const struct rewind *r)
     return newest ? newest->name : NULL;
 }
 
+/* Only a cluster that has taken over continues a storage's log. A rollback restores an upgrade backup. */
+static bool is_of_predecessor(const struct rewind *r, const struct backup_entry *b)
+{
+    if (b > r->backup)
+        return false;
+    return is_upgrade_backup(b) ||
+           (lines_have_cluster(&r->lines, b->cluster) && lines_have_cluster(&r->lines, r->backup->cluster));
+}
+
 /* Copies of 0.4.0 did not mark their backups, and a copy may have served without taking over. */
 static void other_clusters_warn(const struct rewind *r)
 {
     for (const struct backup_entry *b = r->catalog.entries; b < r->catalog.entries + r->catalog.count; b++) {
         if (b == r->backup || b->is_base || !backup_is_usable(r, b) || has_later_backup(r, b))
             continue;
-        if (b->is_of_copy || strcmp(b->cluster, r->backup->cluster) != 0)
+        if (b->is_of_copy || (strcmp(b->cluster, r->backup->cluster) != 0 && !is_of_predecessor(r, b)))
             job_warn(r->job,
                      "this restore uses %s and skips the backup %s, which was made by %s; to restore the "
                      "skipped backup, specify its name",
