@@ -14,6 +14,9 @@
 #include <unistd.h>
 
 #include "cluster/wire.h"
+#include "pantera/base/limits.h"
+
+enum { ENTRY_BYTES_MAX = LIMIT_ENTRY + ENTRY_RECEIPTS_MAX + KIB(1) }; /* with the head and the padding */
 
 /* The pipe carries one extent, and then a size_t and so many bytes for each entry. */
 struct extent {
@@ -104,7 +107,7 @@ static enum err entry_receive(const struct follower *f, FILE *in, uint64_t index
 {
     size_t size;
 
-    if (fread(&size, sizeof size, 1, in) != 1)
+    if (fread(&size, sizeof size, 1, in) != 1 || size > ENTRY_BYTES_MAX)
         return unreadable(why);
     if (size == 0) /* a barrier or a configuration */
         return OK;
