@@ -71,7 +71,7 @@ def panterad(*words, code=0):
     return done.stdout + done.stderr
 
 
-class Site(Operator):
+class DamagedNode(Operator):
     def __init__(self, node):
         super().__init__(node)
         self.run("repo", "create", "libs", "npm")
@@ -109,7 +109,7 @@ class Site(Operator):
 
 
 def test_changes_that_the_backup_lacks_come_from_the_raft_log(make_node):
-    site = Site(make_node(env=DEFAULTS))
+    site = DamagedNode(make_node(env=DEFAULTS))
     pieces = pathlib.Path(site.node.data, "blobs/backups/log")
     site.admin.put("/files/first", b"first")
     wait_shipped(site.admin)
@@ -127,7 +127,7 @@ def test_changes_that_the_backup_lacks_come_from_the_raft_log(make_node):
 @pytest.mark.parametrize("damage", [lose_all_but_the_key, pytest.param(damage_log, marks=LONG),
                                     pytest.param(lose_replica_and_log, marks=LONG)])
 def test_without_the_raft_log_the_last_changes_are_in_doubt(make_node, damage):
-    site = Site(make_node(env=DEFAULTS))
+    site = DamagedNode(make_node(env=DEFAULTS))
     site.work()
     site.node.kill()
     damage(site.node)
@@ -139,7 +139,7 @@ def test_without_the_raft_log_the_last_changes_are_in_doubt(make_node, damage):
 
 @LONG
 def test_damage_while_the_node_runs_and_a_second_loss(make_node):
-    site = Site(make_node(env=DEFAULTS))
+    site = DamagedNode(make_node(env=DEFAULTS))
     site.work()
     assert "this node is running" in panterad("-f", f"{site.node.dir}/pantera.yml", "--restore", code=1)
     for path in replica_files(site.node):
@@ -170,7 +170,7 @@ def test_damage_while_the_node_runs_and_a_second_loss(make_node):
 def test_the_backup_is_found_in_the_bucket_that_it_has_moved_to(make_node, tmp_path):
     bucket = S3(tmp_path / "s3")
     try:
-        site = Site(make_node({"storage": bucket.storage("files")}, DEFAULTS))
+        site = DamagedNode(make_node({"storage": bucket.storage("files")}, DEFAULTS))
         shutil.copy(f"{site.node.data}/cluster.key", site.cli.home)
         site.run("backup", "setup", f"s3://{bucket.bucket}/backups", "--key-file", "cluster.key")
         site.work()
@@ -184,7 +184,7 @@ def test_the_backup_is_found_in_the_bucket_that_it_has_moved_to(make_node, tmp_p
 
 
 def test_a_missing_backup_is_not_replaced_by_the_stale_one(make_node, tmp_path):
-    site = Site(make_node(env=DEFAULTS))
+    site = DamagedNode(make_node(env=DEFAULTS))
     note = pathlib.Path(site.node.data, "backup-location.json")
     stale_note = note.read_text()
     site.run("storage", "put", "backups", "type=fs", f"path={tmp_path}/backups")
@@ -207,7 +207,7 @@ def test_a_missing_backup_is_not_replaced_by_the_stale_one(make_node, tmp_path):
 
 
 def test_a_backup_from_before_a_rollback_is_a_partial_restore(make_node):
-    site = Site(make_node(env=DEFAULTS))
+    site = DamagedNode(make_node(env=DEFAULTS))
     site.node.kill()
     identity = pathlib.Path(site.node.data, "node.json")  # A rollback leaves a new cluster in the folder.
     identity.write_text(json.dumps({**json.loads(identity.read_text()), "cluster_id": str(uuid.uuid4())}))
@@ -218,7 +218,7 @@ def test_a_backup_from_before_a_rollback_is_a_partial_restore(make_node):
 
 def test_the_log_uses_the_reserve_of_a_full_volume(make_node, small_disk):
     volume = small_disk(1024)
-    site = Site(make_node({"storage": {"type": "fs", "path": volume}}, DEFAULTS))
+    site = DamagedNode(make_node({"storage": {"type": "fs", "path": volume}}, DEFAULTS))
     token = site.admin.must("POST", "/auth/token/generate", {"label": "revoked"})
     leave(volume, 48)
     wait_until("a full volume", lambda: site.admin.repo("PUT", "/files/a", b"a").status == 507)
@@ -227,7 +227,7 @@ def test_the_log_uses_the_reserve_of_a_full_volume(make_node, small_disk):
 
 
 def test_a_data_folder_that_has_moved_is_restored(make_node):
-    site = Site(make_node(env=DEFAULTS))
+    site = DamagedNode(make_node(env=DEFAULTS))
     site.work()
     node = site.node
     node.kill()
@@ -263,7 +263,7 @@ def test_a_full_disk_is_named(small_disk, tmp_path):
 
 @LONG
 def test_a_backup_from_before_the_last_restore_is_not_another_clusters(make_node):
-    site = Site(make_node(env=DEFAULTS))
+    site = DamagedNode(make_node(env=DEFAULTS))
     site.run("backup", "create", "default", "--metadata-only")
     for name in ("first", "second"):
         site.admin.put(f"/files/{name}", b"x")

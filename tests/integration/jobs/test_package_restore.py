@@ -21,7 +21,7 @@ KINDS = {kind.name: kind for kind in FORMATS}
 MAVEN, NPM = KINDS["maven"], KINDS["npm"]
 
 
-class Site(BackupSite):
+class PackageSite(BackupSite):
     def restore_package(self, *words, code=0):
         """Returns the messages and the output."""
         cli = self.cli()
@@ -43,7 +43,7 @@ class Site(BackupSite):
 
 @pytest.fixture(name="site")
 def site_with_backups(make_node, tmp_path):
-    return Site(make_node(), tmp_path / "backups")
+    return PackageSite(make_node(), tmp_path / "backups")
 
 
 def test_the_newest_backup_that_has_it_and_nothing_is_replaced(site):
@@ -189,7 +189,7 @@ def test_a_backup_of_metadata_needs_the_original_objects(site):
 def test_the_backups_of_a_predecessor_count_and_those_of_a_stranger_do_not(site, make_node):
     site.admin.put("/files/a", b"a")
     site.back_up()
-    successor = Site(make_node(), site.backups)
+    successor = PackageSite(make_node(), site.backups)
     assert "no usable backup" in successor.restore_package("files", "a", "--storage", "backups", code=1)
     site.node.stop()
     successor.restore(site)

@@ -29,7 +29,7 @@ CHANGES = """\
 """
 
 
-class Site(Operator):
+class ChangingRegistry(Operator):
     """A node with the location `backups`."""
 
     def __init__(self, node, folder, first=None):
@@ -68,7 +68,9 @@ class Site(Operator):
 
 @pytest.fixture(name="make_site")
 def fixture_make_site(make_node, tmp_path):
-    return lambda first=None, env=None, config=None: Site(make_node(config, env), tmp_path / "backups", first)
+    def make(first=None, env=None, config=None):
+        return ChangingRegistry(make_node(config, env), tmp_path / "backups", first)
+    return make
 
 
 def test_a_newer_backup_or_the_running_cluster_shows_the_differences(make_site):

@@ -159,6 +159,7 @@ def test_an_unstable_link_stops_delaying_writes(regions, awaits_recovery):
 def test_a_damaged_token_row_is_repaired(regions):
     (far,), admin = regions.remote, Patient(regions.home[0]).login()
     token, token_id = new_token(admin)
+    wait_until("the token", lambda: status_of(far, token) == 200)
     admin.must("DELETE", f"/auth/tokens/{token_id}")
     wait_until("the revocation", lambda: status_of(far, token) == 401)
     change_replica(far, "UPDATE token SET revoked_ms = NULL")

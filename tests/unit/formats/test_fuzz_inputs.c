@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "pantera/base/err.h"
 #include "tests/fuzz/harness/harness.h"
 
 #define FUZZ_CORPUS "tests/fuzz/corpus" /* the test runs in the root of the source tree */
@@ -28,7 +29,7 @@ static struct harness_outcome input_run(const char *path)
     static uint8_t data[INPUT_MAX];
     FILE *file = fopen(path, "rb");
 
-    assert_non_null(file);
+    check(file != NULL);
     size_t size = fread(data, 1, sizeof data, file);
     assert_true(feof(file));
     assert_int_equal(fclose(file), 0);
