@@ -11,7 +11,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/base/err.h"
 #include "tests/fuzz/harness/harness.h"
 
 #define FUZZ_CORPUS "tests/fuzz/corpus" /* the test runs in the root of the source tree */
@@ -29,7 +28,10 @@ static struct harness_outcome input_run(const char *path)
     static uint8_t data[INPUT_MAX];
     FILE *file = fopen(path, "rb");
 
-    check(file != NULL);
+    if (!file) {
+        fail_msg("cannot open %s", path);
+        return (struct harness_outcome){};
+    }
     size_t size = fread(data, 1, sizeof data, file);
     assert_true(feof(file));
     assert_int_equal(fclose(file), 0);

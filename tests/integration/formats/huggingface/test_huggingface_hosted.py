@@ -137,7 +137,7 @@ def test_retention_spares_refs_and_the_files_that_commits_share(place):
     place.run_retention()
     assert [commit["id"] for commit in model.read("commits/main")] == [commits[3], commits[1]]
     assert model.files() == {"weights": weights, "a": b"3"}
-    objects = [path for path in Path(place.folder).glob("**/blobs/**/*") if path.is_file()]
+    objects = {path for path in Path(place.folder).glob("**/blobs/**/*") if path.is_file()}
     assert [path.stat().st_size for path in objects].count(len(weights)) == 1
     assert place.admin.repo("DELETE", f"/{model.repo}/acme/lib/{commits[3]}/weights").status == 204
     assert model.files() == {"weights": weights, "a": b"1"}
