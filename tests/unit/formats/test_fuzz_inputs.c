@@ -9,6 +9,7 @@
 #include <cmocka.h>
 #include <glob.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "tests/fuzz/harness/harness.h"
@@ -30,7 +31,7 @@ static struct harness_outcome input_run(const char *path)
 
     if (!file) {
         fail_msg("cannot open %s", path);
-        return (struct harness_outcome){};
+        abort(); /* fail_msg does not return either, but is not declared so. */
     }
     size_t size = fread(data, 1, sizeof data, file);
     assert_true(feof(file));
