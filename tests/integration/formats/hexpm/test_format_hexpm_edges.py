@@ -5,6 +5,7 @@ import shutil
 
 import pytest
 
+from command_line import admin_cli
 from format_bench import WEEK
 from hexpm_kit import Hex, package, push, token_of
 from pantera import Client, import_file
@@ -20,6 +21,7 @@ def chain(place, **keys):
     url = f"http://127.0.0.1:{place.admin.node.port}/{place.hosted}"
     place.configure_proxy(remotes=[{"url": url, "token": token_of(place.admin)}], **keys)
     place.configure_group(members=[place.proxy])
+    admin_cli(place.admin.node)("repo", "free", place.group, place.hosted)
 
 
 def test_documentation_comes_through_proxies_with_the_date_of_its_release(place):
