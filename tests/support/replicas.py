@@ -53,14 +53,16 @@ def check_replicas(cluster):
 @contextlib.contextmanager
 def write_lock(node):
     """Holds SQLite's lock on the replica, as a checkpoint does while the disk syncs."""
-    with contextlib.closing(sqlite3.connect(f"{node.data}/replica.db", timeout=30, isolation_level=None)) as db:
+    path = f"{node.data}/replica.db"
+    with contextlib.closing(sqlite3.connect(path, timeout=30, isolation_level=None)) as db:
         db.execute("BEGIN IMMEDIATE")
         yield
 
 
 def change_replica(node, statement):
     """Behind the node's back; it may run."""
-    with contextlib.closing(sqlite3.connect(f"{node.data}/replica.db", timeout=30, isolation_level=None)) as db:
+    path = f"{node.data}/replica.db"
+    with contextlib.closing(sqlite3.connect(path, timeout=30, isolation_level=None)) as db:
         assert db.execute(statement).rowcount, statement
 
 
