@@ -9,6 +9,7 @@ from command_line import FAILED, Cli
 from pantera import Client, Patient, figure_of, wait_until
 from register import ask
 from replicas import change_replica, change_root_page, check_replicas, wait_for_witnesses, was_replaced
+from shipping import wait_shipped
 
 LONG = pytest.mark.long
 
@@ -161,8 +162,9 @@ def test_the_member_that_returns_decides(cluster, admin):
 
 
 def test_a_single_node_reports_its_damage(make_node, tmp_path):
-    node = make_node()
+    node = make_node(env={"PANTERA_BACKUP_AUTOMATIC": "true"})
     node.admin().put("/files/kept", b"kept")
+    wait_shipped(node.admin())
     node.stop()
     spoil_index(node)
     cli = command_line(node.start(), tmp_path)
