@@ -96,7 +96,7 @@ static bool is_wanted(const char *name, void *arg)
     return false;
 }
 
-/* Whoever has made a backup by hand may count on it, so the schedule leaves it alone. */
+/* The schedule deletes only its own backups, because users may rely on the ones that they made. */
 static bool is_in_series(const struct prune *p, const struct backup_entry *b)
 {
     if (p->upgrades_before_ms)

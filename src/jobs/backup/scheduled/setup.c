@@ -57,7 +57,7 @@ static enum err destination_test(struct job *j, const struct backup_destination 
              : OK;
 }
 
-/* Takes `args`. The audit log names whoever has asked for the setup. */
+/* Takes `args`. The audit log shows the user who started the setup. */
 static enum err change(struct job *j, const char *op, json_t *args, struct why *why)
 {
     struct job_row row = { .by = NULL };
