@@ -111,7 +111,6 @@ def test_the_log_shows_the_differences_and_a_lost_index_names_its_remedy(make_si
     assert set(Pypi().versions(new.admin, "wheels", "lib")) == {"1.0"}
 
 
-@pytest.mark.long
 def test_a_successor_counts_but_not_a_stranger_with_the_same_key(make_site):
     first = make_site()
     first.fill()
