@@ -25,7 +25,7 @@ FROM scratch AS image
 COPY --from=build /image /
 USER 10001:10001
 WORKDIR /var/lib/pantera
-ENV PATH=/usr/bin PANTERA_HOME=/var/lib/pantera
+ENV PATH=/usr/bin PANTERA_HOME=/var/lib/pantera PANTERA_NODE_IN_CONTAINER=true
 VOLUME /var/lib/pantera
 EXPOSE 8080 8086 8087 7070
 ENTRYPOINT ["/usr/bin/panterad"]

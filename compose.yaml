@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-# Pantera on this machine, for a trial. The log has the password of "admin" at the first start.
+# Pantera on this machine, for a trial.
 #
 #     docker compose up                            one node on port 8080
 #     docker compose up node-1 node-2 node-3       three nodes on 8080, 18080 and 28080, with an S3 server
 #     docker compose --profile cluster down -v     stops both, and deletes their data
+#
+# For a password for "admin", run `docker compose exec pantera panterad --reset-admin`, or use node-1 in a cluster.
 #
 # Port 8080 serves packages, the API and the console, and you can map any other port to it. Volumes from before
 # 0.6.0 keep the API and the console on 8086, unless you add PANTERA_SINGLE_PORT: "true" to their environment.

@@ -26,6 +26,7 @@
 #include "pantera/blob.h"
 #include "pantera/cluster/outbox.h"
 #include "pantera/cluster/quarantine.h"
+#include "pantera/http/cleartext.h"
 #include "pantera/http/tls.h"
 #include "pantera/base/json.h"
 #include "pantera/base/metrics.h"
@@ -305,6 +306,7 @@ static void metrics_collect(struct scrape *s, struct worker *w)
     request_metrics(s);
     duration_metrics(s);
     tls_each_certificate(certificate_metrics, s);
+    metric_set(s, METRIC_CLEARTEXT_CREDENTIALS_SECONDS, (double)cleartext_last_seconds(), NULL);
     cluster_metrics(s, w->cluster);
     metric_set(s, METRIC_CLUSTER_KEY_FILE_INCOMPLETE,
                (w->config->seal_key_file || w->config->key_secret_url) && !backup_key_is_kept(w), NULL);

@@ -15,6 +15,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/sealed_url.h"
 
 enum { TELL_EVERY_MS = 1000, ROTATE_MS = 8000, ID_CHARS = 8, KEY_FRAME_BYTES = MOST_KEYS * 64 };
 
@@ -63,6 +64,7 @@ void keys_use(struct cluster *c, const struct key_list *l)
     ids_of(used, used->ids);
     used->older = c->key_list;
     c->key_list = used;
+    url_keys_add(used->keys);
     atomic_store(&c->keys, used->keys);
 }
 

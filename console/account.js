@@ -83,7 +83,7 @@ export async function signInScreen(done) {
             .map((p) => action(t('sign in with', {name: p.type}), () => leaveFor(p.type))),
         h('details', {class: 'fold'}, h('summary', null, t('first sign-in')),
           h('div', null, h('p', null, t('first sign-in.where')),
-            command('journalctl -u pantera | grep \'admin password\''), h('p', null, t('first sign-in.lost')),
+            command('cat /var/lib/pantera/admin-password'), h('p', null, t('first sign-in.lost')),
             command('panterad -f /etc/pantera/pantera.yml --reset-admin'))),
         manualLink('docs/README.md', t('manual.title')))]
   };

@@ -2,6 +2,10 @@
 meta:
   home: /var/lib/pantera
 
+  # A new node without TLS, trusted proxies or a cluster accepts only connections from this machine.
+  # To serve plain HTTP to the network anyway:
+  # host: "::"
+
   # Packages and files. Without this section they are in meta.home.
   # storage:
   #   type: s3

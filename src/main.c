@@ -40,11 +40,13 @@
 #include "pantera/sandbox.h"
 #include "pantera/upstream.h"
 #include "pantera/worker/periodic.h"
+#include "src/admin_password.h"
 #include "src/allow_upstreams.h"
 #include "src/cli/cli.h"
 #include "src/config_apply.h"
 #include "src/home_move.h"
 #include "src/key_secret.h"
+#include "src/listen_host.h"
 #include "src/manual.h"
 #include "src/print_key.h"
 #include "src/process.h"
@@ -62,6 +64,7 @@ struct listeners { /* one worker's */
     struct worker worker;
     struct http_listener_options shared; /* for the management requests on the repository port */
     struct http_listener_options options[LISTENERS], dialects[API_DIALECTS_MOST], roots[CONFIG_ROOT_PORTS];
+    struct http_listener_options twins[LISTENERS + CONFIG_ROOT_PORTS]; /* the same ports on ::1 */
     struct program *program;
     struct why why;
     enum err err;
@@ -84,6 +87,7 @@ struct program {
     struct stall_watch stalls;
     _Atomic bool bootstrapping; /* worker 0 sets it, the main thread clears it */
     bool announced, stopping, over;
+    bool is_loopback_by_default;
     uint64_t started_us;
     bool recover, replace_keys; /* --recover: prepare the next start, then exit */
     unsigned draining;
@@ -154,6 +158,25 @@ static void repository_port_share(struct listeners *l)
     l->options[0].on_request = api_on_shared_request;
 }
 
+/* Clients try ::1 first for "localhost", so another user's program there would get their passwords. */
+static enum err listen_twins(struct listeners *l)
+{
+    struct why ignored;
+    enum err e = OK;
+    int fd = -1;
+
+    if (endpoint_listen("::1", 0, ENDPOINT_BIND_ONLY, &fd, &ignored) != OK) /* this machine has no IPv6 */
+        return OK;
+    close(fd);
+    memcpy(l->twins, l->options, sizeof l->options);
+    memcpy(l->twins + LISTENERS, l->roots, sizeof l->roots);
+    for (size_t i = 0; i < sizeof l->twins / sizeof *l->twins && l->twins[i].port && !e; i++) {
+        l->twins[i].host = "::1";
+        e = listen_port(l, &l->twins[i], NULL);
+    }
+    return e;
+}
+
 static enum err listen_all(struct listeners *l)
 {
     struct program *p = l->program;
@@ -190,6 +213,8 @@ static enum err listen_all(struct listeners *l)
     enum err e = listen_roots(l);
     if (config->single_port) /* after listen_roots has copied the options */
         repository_port_share(l);
+    if (!e && p->is_loopback_by_default)
+        e = listen_twins(l);
     return e ? e : listen_dialects(l);
 }
 
@@ -278,14 +303,18 @@ static void announce(struct program *p)
 {
     char host[300];
     const char *given = p->config->host;
-    bool all = strcmp(given, "0.0.0.0") == 0 || strcmp(given, "::") == 0;
-    snprintf(host, sizeof host, strchr(given, ':') && !all ? "[%s]" : "%s", all ? "localhost" : given);
+    bool is_local = p->is_loopback_by_default || strcmp(given, "0.0.0.0") == 0 || strcmp(given, "::") == 0;
+    const char *shown = is_local ? "localhost" : given;
+    snprintf(host, sizeof host, strchr(shown, ':') ? "[%s]" : "%s", shown);
     const char *path = p->config->base_path ? p->config->base_path : "";
     int api_port = p->config->single_port ? p->ports[0] : p->ports[1];
     log_say("console       %s://%s:%d%s/console/\n", scheme(p), host, api_port, path);
     log_say("repositories  %s://%s:%d%s/\n", scheme(p), host, p->ports[0], path);
     log_say("management    %s://%s:%d%s/api/v1\n", scheme(p), host, api_port, path);
     log_say("metrics       http://%s:%d/metrics\n", host, p->ports[2]);
+    if (p->is_loopback_by_default)
+        log_say("network       Only this machine can connect. For others, turn on TLS (meta.ssl), or set "
+                "PANTERA_HOST=:: for plain HTTP.\n");
     if (isatty(STDOUT_FILENO) && !log_enabled(LOG_DEBUG))
         log_say("log           Showing warnings only. Redirect the output for full JSON logs.\n");
     if (p->config->upgrade_hold)
@@ -304,8 +333,7 @@ static void on_bootstrapped(struct task *task)
     struct program *p = b->program;
     p->bootstrapping = false;
     if (b->password)
-        log_say("admin password: %s   (user %s; shown this once)\n", b->password,
-                p->config->user_name ? p->config->user_name : "admin");
+        admin_password_deliver(p->config, b->password);
     free(b->password);
     free(b);
 }
@@ -690,6 +718,7 @@ static int run_server(const char *config_file, bool recover, bool replace_keys, 
     }
     api_init();
     owner_start_check();
+    p.is_loopback_by_default = listen_host_narrow(p.config);
     e = start_workers(&p, &why);
     if (e)
         start_abandon(e, &why);

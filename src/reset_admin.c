@@ -19,6 +19,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/accounts/role.h"
 #include "pantera/meta/accounts/user.h"
+#include "src/admin_password.h"
 #include "src/process.h"
 
 enum { PASSWORD_BYTES = 18, ANSWER_WAIT_MS = 15000, POLL_INTERVAL_US = 50000 };
@@ -166,6 +167,8 @@ int reset_admin(const char *config_file, const char *name)
         e = request_write(&o, &why);
     if (e == OK)
         e = answer_await(&o, &why);
+    if (e == OK)
+        admin_password_discard(o.config);
     int code = result_print(&o, e, &why);
     if (o.fd >= 0)
         close(o.fd);

@@ -108,14 +108,15 @@ void members_show(const struct principal *p, json_t *repo)
 }
 
 /* Readers see only the keys in `shown`. Storage, remotes and their user names need the
- * permission to read configurations. */
+ * permission to read configurations. A remote's path can be a token, so only editors see it. */
 void repositories_get(struct http_request *req)
 {
     static const char *const shown[] = { "type",      "description",  "members",
                                          "upload_to", "keep_deleted", "build_cache" };
     struct repository_row row;
     json_t *config, *repo, *brief;
-    bool sees_addresses = may_read_object(req, "repository", req->params[0]);
+    bool sees_addresses =
+        may(req->principal, PERM_REPO_UPDATE) && may_read_object(req, "repository", req->params[0]);
 
     if (may_read_configuration(req->principal))
         principal_widen(req);

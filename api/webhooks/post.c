@@ -10,6 +10,7 @@
 #include "pantera/base/ids.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url_mask.h"
 
 #define SECRET_PREFIX "whsec_"
 enum { KEY_BYTES_MIN = 24, KEY_BYTES = 32, KEY_BYTES_MAX = 64 };
@@ -86,7 +87,7 @@ static void refusal_note(struct post *p)
     else if (p->status / 100 == 3)
         advice = "; redirects are not followed, so use the final URL";
     (void)snprintf(p->message, sizeof p->message, "the receiver returned %d%s%s%s", p->status, advice,
-                   *p->reason ? ": " : "", p->reason);
+                   *p->reason ? ": " : "", url_echoes_mask(&p->arena, p->reason, p->request.url));
 }
 
 static void on_done(struct client_request *r)
@@ -139,6 +140,12 @@ bool post_event(struct worker *w, struct post *p, const struct webhook *hook, co
     int64_t now_ms = clock_wall_ms();
 
     begin(p, hook->url, ANSWER_MS);
+    if (url_is_masked(a, hook->url)) {
+        (void)snprintf(p->message, sizeof p->message,
+                       "the URL was encrypted with a different cluster key; enter it again");
+        arena_release(a);
+        return false;
+    }
     const char *body = webhook_message(a, hook->format, event);
     const char *content = arena_printf(a, "%s.%lld.%s", id, (long long)(now_ms / 1000), body);
     const char *signature = signature_of(w, a, hook, hook->secret, content);

@@ -48,7 +48,9 @@ struct config_hosting {
 struct config {
     const char *file;                 /* NULL: the embedded default */
     const char *home;                 /* PANTERA_HOME; default "./data" */
-    const char *host;                 /* default "::": all addresses, IPv4 too */
+    const char *host;                 /* "::": all addresses, IPv4 too */
+    bool host_is_set;                 /* otherwise main.c can narrow it: src/listen_host.h */
+    bool is_in_container;             /* PANTERA_NODE_IN_CONTAINER */
     int port, api_port, metrics_port; /* 8080, 8086, 8087; 0: any free one */
     int workers;                      /* 0: one for each core */
     uint64_t memory_bytes;            /* 0: the limit of the container */

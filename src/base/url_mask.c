@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "pantera/base/strbuf.h"
 #include "pantera/base/url.h"
 
 const char *url_mask(struct arena *a, const char *url)
@@ -23,6 +24,28 @@ const char *url_mask(struct arena *a, const char *url)
 bool url_is_masked(struct arena *a, const char *url)
 {
     return strstr(url, "/***") && strcmp(url, url_mask(a, url)) == 0;
+}
+
+const char *url_echoes_mask(struct arena *a, const char *text, const char *url)
+{
+    enum { WORD_LENGTH_MIN = 5 };
+    const char *rest = url_parts(a, url).rest;
+    struct strbuf masked = strbuf_in(a);
+
+    if (!*text)
+        return text;
+    for (size_t length; *text; text += length) {
+        length = 0;
+        while (isalnum((unsigned char)text[length]))
+            length++;
+        if (length == 0)
+            length = 1;
+        if (length >= WORD_LENGTH_MIN && memmem(rest, strlen(rest), text, length))
+            strbuf_add(&masked, "***", strlen("***"));
+        else
+            strbuf_add(&masked, text, length);
+    }
+    return masked.text;
 }
 
 /* Tells a host from a version, as in "lib@1.2.3". The last label of a host's name begins with a letter. */

@@ -16,7 +16,9 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/loopback.h"
 #include "pantera/base/typed.h"
+#include "pantera/base/url.h"
 #include "src/cli/cli.h"
 
 #define DEFAULT_URL "http://localhost:8086"
@@ -249,10 +251,26 @@ int cli_session_keep(struct cli *cli, const json_t *answer)
 
 /* --- login, logout, whoami --- */
 
+/* Asks only a person who is about to type the password, so a script works at a terminal too. */
+static bool cleartext_confirm(struct cli *cli)
+{
+    struct url_parts url = url_parts(&cli->arena, cli->url);
+
+    if (cli->pass || cli->pass_stdin || strcmp(url.scheme, "http") != 0 || authority_is_loopback(url.host))
+        return true;
+    return cli_confirm(cli,
+                       arena_printf(&cli->arena,
+                                    "%s does not use TLS, so anyone on the network can read your password.",
+                                    cli->url),
+                       "yes");
+}
+
 static int by_typed_password(struct cli *cli, json_t **ret_answer)
 {
     bool is_default_user = !cli->user;
 
+    if (!cleartext_confirm(cli))
+        return CLI_FAILED;
     if (is_default_user)
         cli->user = CLI_DEFAULT_USER;
     if (!cli->pass || cli->pass_stdin)

@@ -14,6 +14,7 @@
 #include "pantera/base/endpoint.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/loop.h"
+#include "pantera/base/loopback.h"
 #include "pantera/base/text.h"
 #include "pantera/base/url.h"
 #include "src/config/keys.h"
@@ -181,16 +182,6 @@ static enum err check_storage(const struct build *b, struct why *why)
     return fail(why, ERR_BAD_REQUEST, "%s: expected fs, s3, azure or gcs, got '%s'", where, type);
 }
 
-/* True if only clients on this machine can connect to a node that listens on `host`. */
-static bool host_is_loopback(const char *host)
-{
-    struct address a;
-    if (strcmp(host, "localhost") == 0)
-        return true;
-    const char *kind = address_parse(host, &a) ? address_special(&a) : NULL;
-    return kind && strcmp(kind, "loopback") == 0;
-}
-
 static enum err check_packyard(const struct build *b, struct why *why)
 {
     static const char *const listen[] = { "meta.dialects.packyard.listen", NULL };
@@ -199,7 +190,7 @@ static enum err check_packyard(const struct build *b, struct why *why)
     if (!d->user)
         return OK;
     enum err e = require(b, "meta.dialects.packyard.user", listen, why);
-    if (!e && !(endpoint_parse(d->listen, &at) && host_is_loopback(at.host)))
+    if (!e && !(endpoint_parse(d->listen, &at) && authority_is_loopback(at.host)))
         e = fail(why, ERR_BAD_REQUEST,
                  "%s: must be a loopback address, because this listener accepts requests without credentials",
                  where_of(b, "meta.dialects.packyard.listen"));
@@ -245,6 +236,7 @@ static enum err check_together(struct build *b, struct why *why)
     static const char *const private_key[] = { "meta.jwt.private_key_path", NULL };
     static const char *const proxies[] = { "meta.http_server.trusted_proxies", NULL };
     enum err e = check_ports(b, why);
+    b->config.host_is_set = where_of(b, "meta.host") != NULL;
     b->config.single_port_is_set = where_of(b, "meta.single_port") != NULL;
     if (!e && b->config.base_path)
         e = check_base_path(b, why);
@@ -368,7 +360,7 @@ static enum err finish(struct build *b, struct config **ret, struct why *why)
         c->global_prefixes = arena_alloc(&b->arena, sizeof *c->global_prefixes);
     c->has_empty_allow_list = c->allow_upstreams && !*c->allow_upstreams;
     if (!c->allow_upstreams)
-        c->allow_upstreams = host_is_loopback(c->host) ? loopback : loopback + 2;
+        c->allow_upstreams = authority_is_loopback(c->host) ? loopback : loopback + 2;
     const char *storage = where_of(b, "meta.storage.type");
     c->http_ca_where = where_of(b, "meta.http_client.ca_file");
     c->storage_where = storage ? storage : "meta.storage";

@@ -6,6 +6,7 @@
 #include "internal.h"
 #include "pantera/base/json.h"
 #include "pantera/base/field.h"
+#include "pantera/base/url_mask.h"
 #include "pantera/meta/secret.h"
 
 enum { TEXT_MOST = 4096, PRIORITY_MOST = 1000000 };
@@ -212,9 +213,12 @@ enum err upstream_remotes(struct arena *a, const json_t *config, const struct se
     json_t *remote;
     size_t i;
     *ret = arena_alloc(a, UPSTREAM_REMOTES * sizeof **ret);
-    json_array_foreach (copy, i, remote)
+    json_array_foreach (copy, i, remote) {
+        if (!e && url_is_masked(a, json_get_text(remote, "url")))
+            e = fail(why, ERR_FORBIDDEN, "a URL was encrypted with a different cluster key; enter it again");
         if (!e && count < UPSTREAM_REMOTES && remote_read(a, remote, &one))
             insert(*ret, count++, &one);
+    }
     *ret_count = count;
     json_decref(copy);
     return e;

@@ -14,6 +14,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/metrics.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url_mask.h"
 
 enum { BUCKETS = 256, STANDINGS = 512, LABEL_MOST = 300 };
 
@@ -25,6 +26,7 @@ struct standing {
     enum pause pause; /* why the breaker has opened last */
     uint64_t results[RESULTS], sent;
     struct histogram took;
+    char label[LABEL_MOST + 1]; /* for logs and metrics, because the name's path can be a token */
     char name[];
 };
 
@@ -49,6 +51,15 @@ static void drop_oldest(void)
     count--;
 }
 
+static void label_write(struct standing *s)
+{
+    struct arena a;
+
+    arena_init(&a);
+    snprintf(s->label, sizeof s->label, "%s", url_mask(&a, s->name));
+    arena_release(&a);
+}
+
 struct standing *standing_get(const char *remote)
 {
     struct standing **bucket = &buckets[hash_text(remote) % BUCKETS], *s;
@@ -63,6 +74,7 @@ struct standing *standing_get(const char *remote)
         if (!s)
             log_fatal("upstream", "out of memory");
         memcpy(s->name, remote, n);
+        label_write(s);
         s->next = *bucket;
         *bucket = s;
         count++;
@@ -101,7 +113,7 @@ void standing_good(struct standing *s)
     breaker_good(&s->breaker);
     pthread_mutex_unlock(&lock);
     if (was_open)
-        log_event(LOG_INFO, "upstream", "a remote is responding again", "remote", "s", s->name, NULL);
+        log_event(LOG_INFO, "upstream", "a remote is responding again", "remote", "s", s->label, NULL);
 }
 
 void standing_bad(struct standing *s, int64_t wait_ms, enum pause pause, const char *why)
@@ -116,7 +128,7 @@ void standing_bad(struct standing *s, int64_t wait_ms, enum pause pause, const c
     long long left = opened ? (long long)(s->breaker.until_ms - now) : 0;
     pthread_mutex_unlock(&lock);
     if (opened)
-        log_event(LOG_WARN, "upstream", "pausing requests to a failing remote", "remote", "s", s->name,
+        log_event(LOG_WARN, "upstream", "pausing requests to a failing remote", "remote", "s", s->label,
                   "reason", "s", why, "ms", "l", left, NULL);
 }
 
@@ -161,12 +173,11 @@ static const char *result_name(unsigned result)
                                         : upstream_outcome_name((enum upstream_outcome)result);
 }
 
-/* Long URLs are cut. If several remotes then have the same label, their counts are added up. */
+/* Remotes on one host can share a label. Their counts are then added up. */
 static void standing_metrics(struct scrape *scrape, const struct standing *s)
 {
-    char remote[LABEL_MOST + 1];
+    const char *remote = s->label;
 
-    snprintf(remote, sizeof remote, "%s", s->name);
     for (unsigned r = 0; r < RESULTS; r++)
         if (s->results[r])
             metric_add(scrape, METRIC_UPSTREAM_REQUESTS_TOTAL, (double)s->results[r],
@@ -187,8 +198,11 @@ void upstream_metrics(struct scrape *scrape)
     if (!scrape_shows_names(scrape)) /* All of these metrics are restricted. */
         return;
     pthread_mutex_lock(&lock);
-    for (unsigned i = 0; i < BUCKETS; i++)
-        for (const struct standing *s = buckets[i]; s; s = s->next)
-            standing_metrics(scrape, s);
+    /* The worst state comes last, so it is the one that a shared label keeps. */
+    for (unsigned state = BREAKER_CLOSED; state <= BREAKER_OPEN; state++)
+        for (unsigned i = 0; i < BUCKETS; i++)
+            for (const struct standing *s = buckets[i]; s; s = s->next)
+                if (s->breaker.state == state)
+                    standing_metrics(scrape, s);
     pthread_mutex_unlock(&lock);
 }

@@ -32,7 +32,7 @@ static const struct object_kind {
     const char *state;
     const char *assume; /* makes an empty object with the name ?1 and the type ?2, or is NULL */
 } object_kinds[] = {
-    { "repository", "SELECT config, created_ms FROM repository WHERE name = ?1",
+    { "repository", "SELECT config_unseal(config), created_ms FROM repository WHERE name = ?1",
       "INSERT INTO repository (id, name, type, config, created_ms, updated_ms) "
       "SELECT min(ifnull(min(id), 0), 0) - 1, ?1, ?2, '{}', 0, 0 FROM repository" },
     { "storage",
@@ -54,13 +54,15 @@ static const struct object_kind {
     { "trust-rule", "SELECT json_array(account, json(config)), created_ms FROM trust_rule WHERE name = ?1",
       NULL },
     { "webhook",
-      "SELECT json_array(url, events, repositories, enabled, secret, " WEBHOOK_FORMAT_SQL "), created_ms "
+      "SELECT json_array(url_unseal(url), events, repositories, enabled, secret, " WEBHOOK_FORMAT_SQL
+      "), created_ms "
       "FROM webhook WHERE name = ?1",
       NULL },
     { "block", "SELECT json_array(reason, exempt, until_ms), created_ms FROM block WHERE id = ?1", NULL },
     { "exemption", "SELECT '[]', created_ms FROM exception WHERE kind = 'package' AND id = ?1", NULL },
     { "preset",
-      "SELECT p.value, 0 FROM setting s, json_each(s.value) p WHERE s.name = 'presets' AND p.key = ?1",
+      "SELECT config_unseal(p.value), 0 FROM setting s, json_each(s.value) p "
+      "WHERE s.name = 'presets' AND p.key = ?1",
       NULL },
     { "setting",
       "SELECT ifnull((SELECT nullif(value, '[]') FROM setting "

@@ -26,6 +26,8 @@ struct connection {
     bool follows_schema; /* a reader whose schema can still change */
     sqlite3_stmt *pin;   /* sql.c: keeps that schema in place while queries are open */
     unsigned open_queries;
+    bool has_url_functions;             /* sealed_url.h */
+    const struct seal_key *rewrite_key; /* what they seal with; NULL outside of a rewrite */
 };
 
 /* The one table that no migration creates. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/base/release.h"
 #include "pantera/meta/accounts/mfa.h"
 #include "pantera/meta/accounts/provider.h"
 #include "pantera/meta/accounts/signing_key.h"
@@ -17,6 +18,7 @@
 #include "pantera/meta/repositories/storage_key.h"
 #include "pantera/meta/secret.h"
 #include "storage/meta/ops.h"
+#include "storage/meta/sealed_url.h"
 #include "storage/meta/sql.h"
 
 static const char *aad_of_signing_key(struct arena *a, int64_t number, const char *name)
@@ -87,6 +89,10 @@ static const struct place {
       "UPDATE webhook SET secret = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_webhook, false },
     { "SELECT id, '', old_secret FROM webhook WHERE old_secret <> '' AND " BEHIND_ID,
       "UPDATE webhook SET old_secret = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_webhook, false },
+    { "SELECT id, '', url FROM webhook WHERE " BEHIND_ID,
+      "UPDATE webhook SET url = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_webhook, false },
+    { "SELECT 0, name, value FROM setting WHERE name = 'presets' AND name > ?2",
+      "UPDATE setting SET value = ?3 WHERE ?1 = 0 AND name = ?2", aad_of_repository, true },
     { "SELECT id, '', digest FROM storage_key WHERE " BEHIND_ID,
       "UPDATE storage_key SET digest = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_storage_key, false },
 };
@@ -121,11 +127,26 @@ static const char *resealed_json(struct txn *t, const char *aad, const char *val
 {
     json_t *config = json_loads(value, 0, NULL);
     secrets_reseal(txn_arena(t), txn_seal_key(t), aad, config);
+    config_urls_reseal(t, config);
     char *text = json_dumps(config, JSON_COMPACT);
     const char *ret = text ? arena_strdup(txn_arena(t), text) : value;
     free(text);
     json_decref(config);
     return ret;
+}
+
+/* Cached files are too many for the operator to wait for, so rewrites seal their origins again. */
+static void origins_order_reseal(struct txn *t)
+{
+    if (meta_reader_schema(txn_reader(t)) <= SCHEMA_FLOOR || !sql_exists(t, "SELECT 1 FROM upstream"))
+        return;
+    check(sql_run(t, "DELETE FROM rewrite WHERE name IN ('keys of origins', 'keys of index entries')") == OK);
+    check(sql_run(t,
+                  "INSERT INTO rewrite (name, subject, statement, condition) VALUES "
+                  "('keys of origins', 'upstream', 'UPDATE upstream SET remote = url_seal(remote), "
+                  "url = url_seal(url), asked = url_seal(asked)', 'remote <> url_unseal(remote)'), "
+                  "('keys of index entries', 'served_entry', "
+                  "'UPDATE served_entry SET entry = url_seal(entry)', 'entry <> url_unseal(entry)')") == OK);
 }
 
 /* A secret that no key opens stays as it is: after a restore without the old key, it has to be entered
@@ -141,7 +162,7 @@ enum err op_secrets_reseal(struct txn *t, const json_t *args, json_t **ret_resul
         const struct place *p = &places[at.place];
         const char *aad = p->aad(a, at.number, at.name);
         const char *value =
-            p->json ? resealed_json(t, aad, old) : secret_reseal(a, txn_seal_key(t), aad, old);
+            p->json ? resealed_json(t, aad, old) : url_reseal(t, secret_reseal(a, txn_seal_key(t), aad, old));
         if (strcmp(value, old) != 0)
             check(!sql_do(t, p->write, "iss", at.number, at.name, value));
         if (txn_spent(t)) {
@@ -150,6 +171,7 @@ enum err op_secrets_reseal(struct txn *t, const json_t *args, json_t **ret_resul
             return OK;
         }
     }
+    origins_order_reseal(t);
     *ret_result = json_pack("{s:b}", "more", false);
     return OK;
 }

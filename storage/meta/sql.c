@@ -8,6 +8,7 @@
 
 #include "pantera/base/log.h"
 #include "storage/meta/internal.h"
+#include "storage/meta/sealed_url.h"
 
 struct sql {
     struct sql *next; /* in its bucket */
@@ -37,6 +38,7 @@ void connection_close(struct connection *c)
     c->pin = NULL;
     sqlite3_close(c->db);
     c->db = NULL;
+    c->has_url_functions = false;
 }
 
 /* Below the floor, a node serves nothing, but the cluster thread already looks for its settings and members.
@@ -44,8 +46,11 @@ void connection_close(struct connection *c)
 static void compile(struct sql *q)
 {
     sqlite3 *db = q->connection->db;
-    int status = sqlite3_prepare_v3(db, q->text, -1, SQLITE_PREPARE_PERSISTENT, &q->stmt, NULL);
 
+    if (!q->connection->has_url_functions)
+        url_functions_register(q->connection);
+    q->connection->has_url_functions = true;
+    int status = sqlite3_prepare_v3(db, q->text, -1, SQLITE_PREPARE_PERSISTENT, &q->stmt, NULL);
     if (status != SQLITE_OK && (status != SQLITE_ERROR || q->connection->schema >= SCHEMA_FLOOR))
         connection_die(db, q->text);
 }

@@ -23,6 +23,17 @@ struct upgrade_decision meta_upgrade_decision(struct meta_reader *r)
     return decision;
 }
 
+/* A new registry gets its signing key after the last migration. */
+bool meta_predates_loopback_default(struct meta_reader *r)
+{
+    enum { SCHEMA_THAT_NOTES_IT = 85 };
+    int schema = meta_reader_schema(r);
+
+    if (schema >= SCHEMA_THAT_NOTES_IT)
+        return sql_exists(r, "SELECT 1 FROM counter WHERE name = 'listens_on_all_addresses'");
+    return schema > 0 && sql_exists(r, "SELECT 1 FROM signing_key");
+}
+
 enum err rewrite_oldest(struct meta_reader *r, struct arena *a, struct rewrite *ret)
 {
     struct sql *q = sql_query(r, "SELECT name, subject, visited FROM rewrite ORDER BY id LIMIT 1");
@@ -55,8 +66,10 @@ int64_t rewrite_total(struct meta_reader *r, const struct rewrite *rewrite)
 static enum err rewrite_rows(struct txn *t, const char *statement, struct why *why)
 {
     sqlite3 *db = t->connection->db;
-    int status = sqlite3_exec(db, statement, NULL, NULL, NULL) & 0xff;
 
+    t->connection->rewrite_key = t->key;
+    int status = sqlite3_exec(db, statement, NULL, NULL, NULL) & 0xff;
+    t->connection->rewrite_key = NULL;
     if (status == SQLITE_ERROR || status == SQLITE_CONSTRAINT)
         return fail(why, ERR_INTERNAL, "cannot rewrite rows: %.200s", sqlite3_errmsg(db));
     if (status != SQLITE_OK)

@@ -11,6 +11,8 @@
 const char *url_mask(struct arena *a, const char *url);
 /* True if url_mask has replaced the path of `url`. */
 bool url_is_masked(struct arena *a, const char *url);
+/* Replaces each word of `text` that repeats a part of the path or query of `url`, as error pages often do. */
+const char *url_echoes_mask(struct arena *a, const char *text, const char *url);
 /* Replaces the user name and password of each URL in `text` by stars. Every error message and every log
  * line passes through this function, because libraries and servers quote URLs in their messages. */
 void url_credentials_mask(char *text);

@@ -29,4 +29,7 @@ enum err rewrite_oldest(struct meta_reader *r, struct arena *a, struct rewrite *
 /* Counts the rows that it visits in all. This reads a whole index: not on a loop. */
 int64_t rewrite_total(struct meta_reader *r, const struct rewrite *rewrite);
 
+/* True if this registry was first used with 0.8.0 or earlier, which listened on all addresses by default. */
+bool meta_predates_loopback_default(struct meta_reader *r);
+
 #endif

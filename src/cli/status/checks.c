@@ -359,6 +359,7 @@ const struct status_check status_checks[] = {
     { "storage", storage_evaluate, "No reported failures, and the data disks have space" },
     { "integrity", integrity_evaluate, "No files are stored yet" },
     { "certificates", certificates_evaluate, "None of this node's certificates expires soon" },
+    { "encryption", encryption_evaluate, "This node has seen no credentials cross a network without TLS" },
     { "repositories", repositories_evaluate, "No reported upstream failures in those that you can read" },
     { "writes", writes_evaluate, "No repository that you can read is read-only" },
     { "backups", backups_evaluate, "There is a recent backup" },

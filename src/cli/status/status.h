@@ -32,4 +32,7 @@ const json_t *status_get(struct status_run *run, const char *path);
 /* Returns a metric's samples as {value of `label`: number}. NULL: the failure was noted. */
 json_t *status_metric(struct status_run *run, const char *name, const char *label);
 
+/* Checks that have a file of their own. */
+void encryption_evaluate(struct status_run *run);
+
 #endif

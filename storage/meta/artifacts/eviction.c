@@ -79,7 +79,8 @@ struct cache_copy cache_copy_origin(struct meta_reader *r, struct arena *a, int6
 {
     struct cache_copy copy = { .repo_id = repo_id, .path = path };
     struct sql *q = sql_query(r,
-                              "SELECT a.content_type, u.remote, ifnull(u.asked, u.url) FROM artifact a "
+                              "SELECT a.content_type, url_unseal(u.remote), "
+                              "url_unseal(ifnull(u.asked, u.url)) FROM artifact a "
                               "JOIN upstream u USING (repo_id, path) WHERE repo_id = ? AND path = ?",
                               repo_id, path);
 
@@ -113,7 +114,7 @@ static bool candidates_add_page(struct meta_reader *r, struct arena *a, struct c
     int64_t end = s->offset + s->limit;
     struct sql *q = sql_query(r,
                               "SELECT a.repo_id, a.size, " USED_MS " AS used, a.path, a.content_type, "
-                              "u.remote, ifnull(u.asked, u.url) FROM " COPIES
+                              "url_unseal(u.remote), url_unseal(ifnull(u.asked, u.url)) FROM " COPIES
                               " LEFT JOIN upstream u ON u.repo_id = a.repo_id AND u.path = a.path "
                               "WHERE a.repo_id IN (SELECT value FROM json_each(?1)) "
                               "AND (?5 = 0 OR a.modified_ms <= ?5) "

@@ -84,7 +84,8 @@ bool session_in_store(struct txn *t, const char *store);
 /* eviction.c: evicts all files with that object, which must be copies in caches. */
 void object_evict(struct txn *t, const char *key);
 /* served.c. `served`: {scope, entry}, or NULL. */
-void served_entry_put(struct txn *t, int64_t repo_id, const char *path, const json_t *served);
+void served_entry_put(struct txn *t, int64_t repo_id, const char *path, const json_t *served,
+                      const char *remote);
 void served_entry_delete(struct txn *t, int64_t repo_id, const char *path);
 
 /* After a restart of `node`: deletes the fetch claims of its earlier starts. */

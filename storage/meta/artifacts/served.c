@@ -2,8 +2,11 @@
 /* The index entries of a proxy's stored files. */
 #include "pantera/meta/artifacts/served.h"
 
+#include <string.h>
+
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
+#include "storage/meta/sealed_url.h"
 
 enum { ENTRIES_MAX = 100000 }; /* of one index */
 
@@ -38,7 +41,7 @@ struct served_entries served_entries_of(struct meta_reader *r, struct arena *a, 
                                         const char *scope)
 {
     struct sql *q =
-        sql_read(r, COLUMNS "e.entry FROM served_entry e INDEXED BY served_entry_by_scope "
+        sql_read(r, COLUMNS "url_unseal(e.entry) FROM served_entry e INDEXED BY served_entry_by_scope "
                             "CROSS JOIN artifact a ON a.repo_id = e.repo_id AND a.path = e.path" ORIGIN
                             "e.repo_id = ? AND e.scope = ? LIMIT ?");
     return entries_read(q, a, repo_id, scope);
@@ -64,12 +67,15 @@ void served_entry_delete(struct txn *t, int64_t repo_id, const char *path)
     check(sql_run(t, "DELETE FROM served_entry WHERE repo_id = ? AND path = ?", repo_id, path) == OK);
 }
 
-void served_entry_put(struct txn *t, int64_t repo_id, const char *path, const json_t *served)
+void served_entry_put(struct txn *t, int64_t repo_id, const char *path, const json_t *served,
+                      const char *remote)
 {
     const char *scope = arg_text(served, "scope"), *entry = arg_text(served, "entry");
 
     if (!scope || !entry)
         return;
+    if (strstr(entry, "://") && url_needs_seal(t, remote)) /* its links can repeat the remote's token */
+        entry = url_seal(t, entry);
     served_entry_delete(t, repo_id, path);
     check(sql_run(t, "INSERT INTO served_entry (repo_id, path, scope, entry) VALUES (?, ?, ?, ?)", repo_id,
                   path, scope, entry) == OK);

@@ -12,6 +12,7 @@
 #include "storage/meta/artifacts/copies.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
+#include "storage/meta/sealed_url.h"
 
 enum { SEARCHES_KEPT = 1000 };
 
@@ -19,8 +20,9 @@ enum err upstream_row_get(struct meta_reader *r, struct arena *a, int64_t repo_i
                           struct upstream_row *ret)
 {
     struct sql *q =
-        sql_read(r, "SELECT remote, url, etag, last_modified, released_ms, checked_ms, link, accept, "
-                    "outdated_ms, seen_ms FROM upstream WHERE repo_id = ? AND path = ?");
+        sql_read(r, "SELECT url_unseal(remote), url_unseal(url), etag, last_modified, released_ms, "
+                    "checked_ms, link, accept, outdated_ms, seen_ms "
+                    "FROM upstream WHERE repo_id = ? AND path = ?");
     bool found;
 
     sql_bind(q, "is", repo_id, path);
@@ -150,6 +152,14 @@ static void copy_name_by_digest(struct txn *t, int64_t repo_id, const char *path
         copy_duplicate(t, repo_id, path, arena_printf(txn_arena(t), "%s/%s", folder, digest));
 }
 
+/* The URL of a file repeats any token that the URL of its remote has. */
+static const char *origin_for_storing(struct txn *t, const json_t *origin, const char *key)
+{
+    const char *url = arg_text(origin, key);
+
+    return url_needs_seal(t, arg_text(origin, "remote")) ? url_seal(t, url) : url;
+}
+
 static enum err row_put(struct txn *t, const json_t *args, struct why *why)
 {
     const json_t *u = json_object_get(args, "upstream");
@@ -165,17 +175,17 @@ static enum err row_put(struct txn *t, const json_t *args, struct why *why)
                   "remote = excluded.remote, url = excluded.url, etag = excluded.etag, "
                   "last_modified = excluded.last_modified, released_ms = excluded.released_ms, "
                   "checked_ms = excluded.checked_ms",
-                  "isssssii", arg_int(args, "repo_id", 0), path, remote, arg_text(u, "url"),
-                  arg_text(u, "etag"), arg_text(u, "last_modified"), arg_int(u, "released_ms", 0),
-                  txn_now(t)));
+                  "isssssii", arg_int(args, "repo_id", 0), path, origin_for_storing(t, u, "remote"),
+                  origin_for_storing(t, u, "url"), arg_text(u, "etag"), arg_text(u, "last_modified"),
+                  arg_int(u, "released_ms", 0), txn_now(t)));
     if (arg_text(u, "asked"))
         check(!sql_do(t, "UPDATE upstream SET asked = ? WHERE repo_id = ? AND path = ?", "sis",
-                      arg_text(u, "asked"), arg_int(args, "repo_id", 0), path));
+                      origin_for_storing(t, u, "asked"), arg_int(args, "repo_id", 0), path));
     if (json_object_get(args, "lifetime_ms"))
         check(sql_do(t, "UPDATE upstream SET lifetime_ms = nullif(?, -1) WHERE repo_id = ? AND path = ?",
                      "iis", arg_int(args, "lifetime_ms", -1), arg_int(args, "repo_id", 0), path) == OK);
     file_owners_note_copy(t, arg_int(args, "repo_id", 0), path);
-    served_entry_put(t, arg_int(args, "repo_id", 0), path, json_object_get(args, "served"));
+    served_entry_put(t, arg_int(args, "repo_id", 0), path, json_object_get(args, "served"), remote);
     if (arg_text(args, "digest_folder"))
         copy_name_by_digest(t, arg_int(args, "repo_id", 0), path, arg_text(args, "digest_folder"));
     return OK;

@@ -13,6 +13,7 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
+#include "storage/meta/sealed_url.h"
 #include "storage/meta/sql.h"
 
 /* --- secrets --- */
@@ -248,6 +249,7 @@ static json_t *repository_read(struct txn *t, const json_t *args, bool after)
             json_pack("{s:s, s:s, s:s?, s:o}", "name", sql_str(q, 0, NULL), "type", sql_str(q, 1, NULL),
                       "storage", sql_str(q, 2, NULL), "config", audit_parsed(q, 3));
     sql_end(q);
+    config_urls_redact(t, repository);
     const char *project = repository ? project_of_registry(t, current) : NULL;
     if (project)
         json_object_set_new(repository, "project", json_string(project));

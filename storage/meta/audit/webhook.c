@@ -10,6 +10,7 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
+#include "storage/meta/sealed_url.h"
 #include "storage/meta/sql.h"
 
 const char *webhook_aad(struct arena *a, int64_t id)
@@ -30,7 +31,8 @@ unsigned webhook_list(struct meta_reader *r, struct arena *a, const char *name, 
 
     *ret = NULL;
     struct sql *q = sql_query(r,
-                              "SELECT id, name, url, events, repositories, enabled, secret, old_secret, "
+                              "SELECT id, name, url_unseal(url), events, repositories, enabled, secret, "
+                              "old_secret, "
                               "old_secret_until_ms, position, failures, resume_ms, problem, created_ms, "
                               "(SELECT count(*) FROM webhook_delivery WHERE webhook_id = id "
                               "AND state = 'waiting'), " WEBHOOK_FORMAT_SQL " "
@@ -128,6 +130,7 @@ enum err op_webhook_put(struct txn *t, const json_t *args, json_t **ret_result, 
         check(sql_run(t, "UPDATE webhook SET format = ? WHERE id = ?", format, id) == OK);
     if (created || !(is_same_secret || json_flag_at(args, "keep_secret")))
         secret_set(t, id, secret, 0);
+    url = url_for_storing(t, url, sql_text(t, a, "SELECT url FROM webhook WHERE id = ?", id));
     *ret_result = json_pack("{s:b, s:b}", "created", created, "resumed", was_paused);
     return sql_run(t,
                    "UPDATE webhook SET url = ?, events = ?, repositories = ?, enabled = ?, resume_ms = 0 "
@@ -219,6 +222,7 @@ static json_t *audited_state(struct txn *t, const json_t *args, bool after)
     if (sql_row(q))
         state = audit_parsed(q, 0);
     sql_end(q);
+    config_urls_redact(t, state);
     return state;
 }
 

@@ -79,7 +79,8 @@ bool blocks_may_match_upstream(struct meta_reader *r, int64_t repo_id, const cha
         "SELECT 1 FROM (SELECT path FROM artifact INDEXED BY artifact_by_name "
         "WHERE repo_id = ?1 AND name = ?2 AND doc IS NOT NULL ORDER BY created_ms DESC LIMIT ?3) a "
         "CROSS JOIN upstream u ON u.repo_id = ?1 AND u.path = a.path CROSS JOIN block b "
-        "WHERE b.kind = ?4 AND (instr(u.remote || '/', b.key) OR instr(u.url || '/', b.key))",
+        "WHERE b.kind = ?4 AND (instr(url_unseal(u.remote) || '/', b.key) "
+        "OR instr(url_unseal(u.url) || '/', b.key))",
         repo_id, package, (int64_t)limit, BLOCK_UPSTREAM);
 }
 

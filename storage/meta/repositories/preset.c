@@ -7,6 +7,7 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
+#include "storage/meta/sealed_url.h"
 
 #define SETTING "presets"
 enum { PRESETS_MAX = 200 };
@@ -21,12 +22,16 @@ json_t *preset_list(struct meta_reader *r)
         json_array_append(list, preset);
     }
     json_decref(all);
+    config_urls_unseal(list);
     return list;
 }
 
 json_t *preset_get(struct meta_reader *r, const char *name)
 {
-    return json_incref(json_object_get(setting_now(r, SETTING), name));
+    json_t *preset = json_deep_copy(json_object_get(setting_now(r, SETTING), name));
+
+    config_urls_unseal(preset);
+    return preset;
 }
 
 /* --- operations --- */
@@ -55,7 +60,9 @@ enum err op_preset_put(struct txn *t, const json_t *args, json_t **ret_result, s
     if (!json_object_get(all, name) && json_object_size(all) >= PRESETS_MAX)
         return fail(why, ERR_BAD_REQUEST, "the limit of %d presets has been reached; delete one first",
                     PRESETS_MAX);
-    return preset_write(t, args, preset, why);
+    json_t *sealed = json_in(txn_arena(t), json_deep_copy(preset));
+    config_urls_seal(t, sealed, json_object_get(all, name));
+    return preset_write(t, args, sealed, why);
 }
 
 enum err op_preset_delete(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -76,7 +83,10 @@ static const char *audited_name(struct txn *t, const json_t *args)
 
 static json_t *audited_state(struct txn *t, const json_t *args, bool after)
 {
-    return json_incref(json_object_get(presets_of(t), json_get_text(args, "name")));
+    json_t *preset = json_deep_copy(json_object_get(presets_of(t), json_get_text(args, "name")));
+
+    config_urls_redact(t, preset);
+    return preset;
 }
 
 const struct audit_family audit_family_preset = { audited_name, audited_state };

@@ -11,7 +11,7 @@
 /* The key "repo" of a stored configuration, or NULL. The transaction's arena owns it. */
 static const json_t *stored_repo(struct txn *t, const char *name)
 {
-    struct sql *q = sql_query(t, "SELECT config FROM repository WHERE name = ?", name);
+    struct sql *q = sql_query(t, "SELECT config_unseal(config) FROM repository WHERE name = ?", name);
     json_t *config = NULL;
 
     if (sql_row(q))

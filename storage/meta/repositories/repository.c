@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/meta/artifacts/build_cache.h"
@@ -25,6 +26,7 @@
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/repositories/name_records.h"
+#include "storage/meta/sealed_url.h"
 
 #define NO_MEMBER "member repository '%s' does not exist"
 
@@ -36,7 +38,8 @@ const char *repository_aad(struct arena *a, int64_t id)
 enum err repository_get(struct meta_reader *r, struct arena *a, const char *name, struct repository_row *ret)
 {
     struct sql *q =
-        sql_read(r, "SELECT r.id, r.name, r.type, r.storage, r.config, r.created_ms, r.updated_ms, "
+        sql_read(r, "SELECT r.id, r.name, r.type, r.storage, config_unseal(r.config), r.created_ms, "
+                    "r.updated_ms, "
                     "coalesce((SELECT s.repo || '/' || s.name FROM storage_alias s "
                     "WHERE s.repo = CAST(r.id AS TEXT) AND s.name = r.storage AND s.deleted_ms IS NULL), "
                     "(SELECT s.name FROM storage_alias s "
@@ -86,7 +89,7 @@ struct current {
 
 static bool current_get(struct txn *t, const char *name, struct current *ret)
 {
-    struct sql *q = sql_txn(t, "SELECT id, type, config FROM repository WHERE name = ?");
+    struct sql *q = sql_txn(t, "SELECT id, type, config_unseal(config) FROM repository WHERE name = ?");
     bool found;
 
     sql_bind(q, "s", name);
@@ -219,9 +222,13 @@ static bool has_artifacts(struct txn *t, int64_t id)
 
 static void row_write(struct txn *t, int64_t id, bool exists, const json_t *args, json_t *config)
 {
-    char *text = json_dumps(config, JSON_COMPACT | JSON_SORT_KEYS);
+    struct arena *a = txn_arena(t);
+    const char *stored = sql_text(t, a, "SELECT config FROM repository WHERE id = ?", id);
     const char *by = arg_text(args, "by");
+    json_t *sealed = json_in(a, json_deep_copy(config));
 
+    config_urls_seal(t, sealed, stored ? json_in(a, json_loads(stored, 0, NULL)) : NULL);
+    char *text = json_dumps(sealed, JSON_COMPACT | JSON_SORT_KEYS);
     check(text != NULL);
     if (exists)
         check(!sql_do(t,

@@ -13,7 +13,8 @@
 const char *repository_config_in_effect(struct meta_reader *r, struct arena *a,
                                         const struct repository_row *row)
 {
-    const char *config = sql_text(r, a, "SELECT config FROM spelled_repository WHERE id = ?", row->id);
+    const char *config =
+        sql_text(r, a, "SELECT config_unseal(config) FROM spelled_repository WHERE id = ?", row->id);
 
     return config ? config : row->config;
 }

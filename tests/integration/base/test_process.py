@@ -117,9 +117,10 @@ def reached(port, *hosts):
     return found
 
 
-def test_both_families_of_addresses(tmp_path):
-    """By default the ports take IPv6 and IPv4, and a machine without IPv6 starts all the same."""
-    node = Node(str(tmp_path / "node"))
+@pytest.mark.parametrize("host", ["", "::"])
+def test_both_families_of_addresses(tmp_path, host):
+    """By default and with "::", the ports take IPv6 and IPv4. A machine without IPv6 starts anyway."""
+    node = Node(str(tmp_path / "node"), env={"PANTERA_HOST": host})
     del node.config["host"]
     with socket.socket(socket.AF_INET6) as s:
         s.bind(("::1", 0))  # or this machine has no IPv6, and the test would prove nothing

@@ -15,6 +15,7 @@
 
 #include "pantera/base/digest.h"
 #include "pantera/meta.h"
+#include "pantera/meta/sealed_url.h"
 #include "storage/meta/internal.h"
 #include "tests/unit/storage/fx_schema.h"
 
@@ -51,6 +52,7 @@ static inline void fx_meta_open_at(struct fx_meta *fx, int schema)
     fx->reader = meta_reader_open(fx->dir, &fx->why);
     assert_non_null(fx->reader);
     seal_key_new(&fx->key);
+    url_keys_add(&fx->key);
     arena_init(&fx->arena);
     fx->now_ms = 1000;
 }
