@@ -37,10 +37,11 @@ static void table_fill(sqlite3 *db, const char *table, const char *values, int r
     sqlite3_free(sql);
 }
 
-/* However large the registry is, there is one row for each kind of id, and for each sign-in provider. */
+/* However large the registry is, there is one row for each kind of id, sign-in provider and signing key. */
 static bool stays_small(const char *table)
 {
-    return strcmp(table, "counter") == 0 || strcmp(table, "auth_provider") == 0;
+    return strcmp(table, "counter") == 0 || strcmp(table, "auth_provider") == 0 ||
+           strcmp(table, "signing_key") == 0;
 }
 
 static sqlite3 *empty_replica(int schema)

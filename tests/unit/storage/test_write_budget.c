@@ -283,7 +283,7 @@ static void each_secret_is_sealed_again_once(void **state)
     execute("CREATE TEMP TABLE old AS SELECT secret FROM webhook");
     fx.meta->budget.time_us = 0;
     assert_int_equal(steps_to_finish("secrets.reseal", "{'after': {}}"),
-                     9); /* also 3 configurations and the end */
+                     14); /* also 5 URLs, 3 configurations and the end */
     execute("DELETE FROM webhook WHERE secret IN old");
     assert_int_equal(fx_int(&fx, "SELECT count(*) FROM webhook"), 5);
 }
