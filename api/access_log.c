@@ -123,6 +123,15 @@ static void add_record(struct line *l, const struct http_record *r)
     }
 }
 
+/* `npm login` puts the typed user name into the path, and that could be a password. */
+static const char *typed_name_mask(struct arena *a, const char *path)
+{
+    static const char marker[] = "/-/user/org.couchdb.user";
+    const char *at = strstr(path, marker);
+
+    return at ? arena_printf(a, "%.*s%s:***", (int)(at - path), path, marker) : path;
+}
+
 void access_log_write(struct http_request *req)
 {
     struct line l;
@@ -130,6 +139,8 @@ void access_log_write(struct http_request *req)
     if (!log_enabled(LOG_INFO))
         return;
     const char *path = req->target ? req->target : "";
+    if (!req->user)
+        path = typed_name_mask(&req->arena, path);
     if (req->record.reason) { /* routes that expect a token in the path have removed it */
         path = tokens_mask(&req->arena, path);
         req->record.reason = tokens_mask(&req->arena, req->record.reason);

@@ -68,6 +68,9 @@ void api_guarded(struct http_request *req, enum err e, const struct why *why, vo
                         route->body_limit);
         return;
     }
+    const char *notice = suspension_notice(req);
+    if (notice)
+        http_set_header(req, "Pantera-Warning", percent_encode(&req->arena, notice, true));
     const json_t *description = openapi_input(route->name);
     if (description)
         input_dispatch(req, description);

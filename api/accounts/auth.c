@@ -11,6 +11,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/accounts/provider.h"
 #include "pantera/meta/accounts/role.h"
+#include "pantera/meta/accounts/token.h"
 #include "pantera/meta/accounts/user.h"
 
 enum { ACCESS, REFRESH };
@@ -206,7 +207,7 @@ static void session_first(struct http_request *req)
     session_begin(req, req->principal, NULL);
 }
 
-static void password_refuse(struct http_request *req)
+static void password_refuse(struct http_request *req, void *arg)
 {
     reply_fail_text(req, ERR_UNAUTHORIZED, "Invalid credentials");
 }
@@ -224,7 +225,7 @@ static void signed_in(struct http_request *req, enum err e, const struct why *wh
 {
     const char *code = arg;
     if (e == ERR_UNAUTHORIZED && sso_password_possible(req, req->context))
-        sign_in_refuse_later(req, password_refuse);
+        sign_in_refuse_later(req, password_refuse, NULL);
     else if (e)
         reply_fail(req, e, why);
     else
@@ -328,14 +329,14 @@ static void limited_token_describe(struct http_request *req, const struct princi
     }
     reply_json(req, 200,
                json_pack("{s:s, s:s, s:s, s:[], s:[], s:o, s:{}}", "name", p->name, "context", p->context,
-                         "scope", p->scope, "groups", "roles", "permissions", grants_describe(p),
-                         "repositories"));
+                         "scope", p->scope ? p->scope : SCOPE_PACKAGES, "groups", "roles", "permissions",
+                         grants_describe(p), "repositories"));
 }
 
 void auth_me_get(struct http_request *req)
 {
     const struct principal *p = req->principal;
-    if (p->scope) {
+    if (p->scope || p->is_for_packages) {
         limited_token_describe(req, p);
         return;
     }

@@ -9,7 +9,7 @@
 
 struct sso_attempt {
     struct provider provider;
-    const char *name;    /* as the user typed it, or "" */
+    const char *name;    /* for the log (typed_name_for_log), or "" */
     const char *refusal; /* the message for the client if the sign-in fails; the reason is only logged */
 };
 /* --- providers.c: a provider by its type, secrets decrypted; NOT_FOUND, also for `local` --- */
@@ -36,8 +36,5 @@ void sso_fail(struct http_request *req, enum err e, const struct why *why);
 bool sso_password_try(struct http_request *req, const char *name, const char *password, const char *mfa_code);
 /* True if a provider would be asked for the password of `name`, were it not the name of a local user. */
 bool sso_password_possible(struct http_request *req, const char *name);
-
-/* --- sign_in_delay.c: calls `refuse` later, at a time that does not tell who has checked the password --- */
-void sign_in_refuse_later(struct http_request *req, void (*refuse)(struct http_request *req));
 
 #endif

@@ -64,9 +64,20 @@ bool sso_password_possible(struct http_request *req, const char *name)
 
 static void ask(struct http_request *req);
 
+static void refuse_as_throttled(struct http_request *req, void *arg)
+{
+    const struct chain *c = req->context;
+    struct worker *w = worker_of(req);
+    struct why why;
+    enum err e = auth_attempt_refuse(req, &why);
+
+    audit_refused(req, w->cluster, &w->loop, c->attempt.name, "password", why.text);
+    reply_fail(req, e, &why);
+}
+
 /* Responds 401 even if a provider cannot be reached. Any other response would reveal which names
  * are local, because a local user's wrong password is always a 401. The log has the reason. */
-static void refuse(struct http_request *req)
+static void refuse(struct http_request *req, void *arg)
 {
     const struct chain *c = req->context;
     struct why why = { "" };
@@ -81,8 +92,10 @@ static void answered(struct http_request *req, enum err e, const struct why *why
                      const struct sso_identity *who)
 {
     struct chain *c = req->context;
-    if (!e || e == ERR_FORBIDDEN)
-        auth_attempt_right(req, c->given.name); /* the password was right */
+    if (!e || e == ERR_FORBIDDEN) { /* the password was right */
+        auth_attempt_right(req, c->given.name);
+        c->attempt.name = c->given.name;
+    }
     if (!e) {
         sso_finish(req, who);
     } else if (e == ERR_FORBIDDEN) {
@@ -91,7 +104,7 @@ static void answered(struct http_request *req, enum err e, const struct why *why
     } else {
         c->unreachable = c->unreachable || e != ERR_UNAUTHORIZED;
         log_warn("auth", "request %s: provider %s could not authenticate the user '%s': %s", req->id,
-                 c->attempt.provider.type, c->given.name, why_text(why, e));
+                 c->attempt.provider.type, c->attempt.name, why_text(why, e));
         ask(req);
     }
 }
@@ -117,7 +130,7 @@ static void ask(struct http_request *req)
     struct chain *c = req->context;
     struct worker *w = worker_of(req);
     if (c->at == c->count) {
-        sign_in_refuse_later(req, refuse);
+        sign_in_refuse_later(req, req->record.is_reserve_attempt ? refuse_as_throttled : refuse, NULL);
         return;
     }
     c->attempt.provider = c->providers[c->at++];
@@ -143,12 +156,14 @@ bool sso_password_try(struct http_request *req, const char *name, const char *pa
     if (!c->count || (c->count == 1 && is_directory(c->providers[0].type)))
         return false;
     c->attempt.provider = c->providers[0];
-    c->attempt.name = name;
+    c->attempt.name = typed_name_for_log(w->auth, &req->arena, name);
     c->attempt.refusal = "Invalid credentials";
     req->context = c;
     enum err e = auth_attempt(req, name, &why);
-    if (e) {
-        audit_refused(req, w->cluster, &w->loop, name, "password", why_text(&why, e));
+    if (e && req->record.is_reserve_attempt) {
+        sign_in_refuse_later(req, refuse_as_throttled, NULL);
+    } else if (e) {
+        audit_refused(req, w->cluster, &w->loop, c->attempt.name, "password", why_text(&why, e));
         reply_refuse(req, e, &why);
     } else {
         ask(req);

@@ -253,9 +253,10 @@ static void flush(struct worker *w)
         .op = "dashboard.flush",
         .home = &w->loop,
         .on_done = flushed,
-        .args = json_pack("{s:i, s:s, s:o, s:o, s:o*, s:o}", "node", cluster_node_id(w->cluster), "start",
-                          node.start, "minutes", minutes, "repositories", usage_take(w->reader), "disk",
-                          disk_json(), "callers", callers_take(w)),
+        .args =
+            json_pack("{s:i, s:s, s:o, s:o, s:o*, s:o, s:o}", "node", cluster_node_id(w->cluster), "start",
+                      node.start, "minutes", minutes, "repositories", usage_take(w->reader), "disk",
+                      disk_json(), "callers", callers_take(w), "rejected_tokens", token_rejections_take()),
     };
     flushing = true;
     node.dirty = false;

@@ -264,6 +264,15 @@ static enum err rate_limit_check(struct http_request *req, const char *whole, st
     return may_sign_in && !is_surely_allowed(req, whole) ? ERR_UNAUTHORIZED : e;
 }
 
+/* Some package clients show this header to their users. */
+static void suspension_announce(struct http_request *req)
+{
+    const char *notice = suspension_notice(req);
+
+    if (notice)
+        http_set_header(req, "Warning", arena_printf(&req->arena, "299 - \"%s\"", notice));
+}
+
 /* See auth_guard_cb. `arg`: the path without its leading slash. */
 static void guarded(struct http_request *req, enum err e, const struct why *why, void *arg)
 {
@@ -285,6 +294,7 @@ static void guarded(struct http_request *req, enum err e, const struct why *why,
         return;
     }
     req->is_public = principal_of(req)->anonymous;
+    suspension_announce(req);
     const struct format *format = root_of(req, whole - 1, &base, &path);
     if (format) {
         req->error_form = format->error;

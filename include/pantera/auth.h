@@ -29,7 +29,8 @@ enum permission {
     PERM_PUBLIC,    /* no authentication */
     PERM_SCOPED,    /* any valid principal, even if its token is limited to a scope */
     PERM_NAMED,     /* any user, even with a limited token; not anonymous, not a component's key */
-    PERM_ANYONE,    /* any user who has signed in, unless the token is limited to a scope */
+    PERM_ACCOUNT,   /* any user who has signed in, unless the token is limited to a scope */
+    PERM_ANYONE,    /* the same, but not with a token that is only for packages */
     PERM_MEMBER,    /* PERM_ANYONE and PERM_READER together */
     PERM_RESCUE,    /* as PERM_ADMIN, by this node's data, although it may be behind the cluster's */
     PERM_MAINTAIN,  /* PERM_ADMIN, or the maintenance token */
@@ -64,10 +65,12 @@ struct principal {
     const char *token_id; /* jti, or NULL */
     bool must_change_password;
     bool anonymous;       /* not signed in: has only the permissions of the role `anonymous` */
+    bool is_for_packages; /* a package client has made the token, so it is not for the management API */
     bool second_factor;   /* the user has one; after auth_login the caller must ask for it */
     int64_t epoch_ms;     /* the user's; tokens contain it, so a new epoch ends older tokens */
     int64_t expires_ms;   /* of a token; 0: never */
     int64_t suspended_ms; /* from then on, the user must sign in with the provider again; 0: never */
+    int64_t notice_ms;    /* from then on, responses announce that; 0: never */
     /* The scope that limits the token, or NULL: all that the user may do. A token with a scope is good only
      * for PERM_SCOPED, may_see, may_image, may_catalog, and with the scope "artifacts:libs:read,write" also
      * for may_repo. */
@@ -147,9 +150,19 @@ void auth_login(struct auth *a, struct http_request *req, const char *name, cons
 
 /* Throttles guesses of other secrets, such as second factors. auth_attempt counts an attempt;
  * TOO_MANY, with Retry-After, if none is left. auth_attempt_right gives the attempt back after a
- * correct guess. */
+ * correct guess. req->record.is_reserve_attempt is set if the client's address is over its limit. Whether
+ * such an attempt is allowed can depend on whether the account exists, so unless the caller has signed in,
+ * answer both TOO_MANY and a wrong guess with auth_attempt_refuse, from sign_in_refuse_later. */
 enum err auth_attempt(struct http_request *req, const char *name, struct why *why);
 void auth_attempt_right(struct http_request *req, const char *name);
+enum err auth_attempt_refuse(struct http_request *req, struct why *why); /* always TOO_MANY */
+/* Calls `refuse` later, at a time that does not tell who has checked the password. */
+void sign_in_refuse_later(struct http_request *req, void (*refuse)(struct http_request *req, void *arg),
+                          void *arg);
+/* Returns what to record of a name that somebody has typed: the name of its account, or else UNKNOWN_USER,
+ * because it could be a password. The text is in the arena. */
+#define UNKNOWN_USER "(unknown user)"
+const char *typed_name_for_log(struct auth *a, struct arena *arena, const char *typed);
 
 /* How often clients may ask: `requests` at once; used up, they come back within `seconds`. */
 struct rate {
@@ -210,6 +223,7 @@ void auth_key_make(struct http_request *req,
  *   TOKEN_ACCESS alone   if `p` is a token, a copy of it: revoked with it, with at most its scope and expiry
  *   with TOKEN_REFRESH   a session; its access token ends with it (token_session)
  *   TOKEN_API            an API token
+ * Tokens that are made outside of the management API are only for packages, and so are their copies.
  * Sessions and API tokens need a row (token.add), and a person who has signed in: otherwise FORBIDDEN.
  * UNAVAILABLE: there is no signing key yet. `done` may run inside the call. */
 struct token_order {
@@ -217,6 +231,7 @@ struct token_order {
     int64_t lifetime_ms;           /* 0: permanent */
     const char *scope;             /* NULL: all that `p` may do */
     const char *prefix;            /* of an API token that is a random text; NULL: a signed token */
+    bool is_for_packages;          /* in and out */
     char id[SECRET_DIGITS + 1];    /* out */
     int64_t issued_ms, expires_ms; /* out; expires_ms 0: permanent */
     const char *token;             /* out: the request's arena */
@@ -231,6 +246,12 @@ void auth_issue(struct auth *a, struct http_request *req, const struct principal
 /* The id of the valid token in the request's Basic or Bearer credentials, or NULL. For counting requests
  * before auth_guard has run; it allows nothing. */
 const char *auth_token_id(struct auth *a, struct http_request *req);
+
+/* The uses of expired, revoked and suspended API tokens on this node since the last call, as the argument
+ * `rejected_tokens` of dashboard.flush. A new reference. Any thread. */
+json_t *token_rejections_take(void);
+/* The warning for a caller whose tokens will soon be suspended, or NULL. */
+const char *suspension_notice(struct http_request *req);
 
 /* UNAUTHORIZED if the request's credential has been revoked since auth_guard. The leader checks that for
  * every operation, so only a request that has waited and then causes other effects needs this. */

@@ -59,9 +59,11 @@ enum { HTTP_ID_MOST = 128 };
 struct http_record {
     enum err error;
     const char *reason, *member, *upstream, *cache, *token_id; /* valid in on_finished; or NULL */
-    const char *token_owner; /* the owner of a revoked or expired token, who is not signed in; or NULL */
+    const char *token_owner;   /* the owner of a revoked or expired token, who is not signed in; or NULL */
+    const char *token_problem; /* why that token was rejected, for the 401 response; or NULL */
     bool is_cut_short, client_gave_up; /* valid in on_finished */
     bool is_charged;                   /* against a rate limit */
+    bool is_reserve_attempt;           /* of a sign-in: auth_attempt */
     struct http_waits *waits;          /* NULL: the request has no client */
 };
 

@@ -316,6 +316,10 @@ bool may(const struct principal *p, enum permission need)
         return is_user && !p->only;
     if (p->scope || p->only)
         return false;
+    if (need == PERM_ACCOUNT)
+        return is_user;
+    if (p->is_for_packages)
+        return false;
     if (need == PERM_READER)
         return (is_user || p->anonymous) && has_repositories(p);
     if (!is_user)
@@ -327,7 +331,7 @@ bool may(const struct principal *p, enum permission need)
 
 bool may_everything(const struct principal *p)
 {
-    return p && !p->scope && p->grants->everything;
+    return p && !p->scope && !p->is_for_packages && p->grants->everything;
 }
 
 bool may_read_configuration(const struct principal *p)

@@ -20,8 +20,6 @@
 #include "src/auth/passwords/login.h"
 #include "src/auth/trust/trust.h"
 
-#define INVALID_TOKEN "Invalid or expired token"
-
 struct auth *auth_new(const struct auth_options *o)
 {
     struct auth *a = calloc(1, sizeof *a);
@@ -88,7 +86,7 @@ enum err credential_renew(struct auth *a, struct credential *c, struct why *why)
         p->epoch_ms = i->epoch_ms;
     keyring_refresh(&a->keyring, a->o.reader, cluster_seal_key(a->o.cluster));
     if ((!c->secret && !keyring_find(&a->keyring, c->kid)) || !token_stands(a, c))
-        return fail(why, ERR_UNAUTHORIZED, INVALID_TOKEN);
+        return token_ended(p, why);
     return OK;
 }
 
@@ -115,7 +113,7 @@ void guard_finish(struct auth *a, struct http_request *req, enum permission need
         why = &denied;
     }
     if (!e && (e = suspension_check(&c->principal, &denied))) {
-        token_rejection_record(req, &c->principal);
+        token_rejection_record(a, req, &c->principal, &denied);
         why = &denied;
     }
     if (!e && !may(&c->principal, need)) {
@@ -126,8 +124,11 @@ void guard_finish(struct auth *a, struct http_request *req, enum permission need
         c->refs++;
         http_on_end(req, release, c);
         req->user = c->principal.anonymous ? NULL : c->principal.name;
-        req->record.token_id = c->principal.token_id;
-        req->record.token_owner = NULL;
+        /* A request with a rejected key continues as anonymous, and can still end with 401. */
+        if (!c->principal.anonymous || !req->record.token_problem) {
+            req->record.token_id = c->principal.token_id;
+            req->record.token_owner = req->record.token_problem = NULL;
+        }
         if (!e)
             req->principal = &c->principal;
         if (!e && !c->has_connected && c->principal.scope && scope_names_repositories(&c->principal))
@@ -157,6 +158,7 @@ static enum err token_prove(struct auth *a, struct http_request *req, const char
     struct credential *c = credential_new(claims.user, claims.context, claims.id, claims.scope);
     memcpy(c->key, key, 32);
     c->principal.via = claims.type;
+    c->principal.is_for_packages = claims.is_for_packages;
     c->principal.epoch_ms = claims.epoch_ms;
     c->expires_ms = c->principal.expires_ms = claims.expires_ms;
     snprintf(c->kid, sizeof c->kid, "%s", claims.kid);
@@ -172,6 +174,7 @@ static struct credential *credential_copy(const struct credential *c)
         credential_new(c->principal.name, c->principal.context, c->principal.token_id, c->principal.scope);
     memcpy(n->key, c->key, 32);
     n->principal.via = c->principal.via;
+    n->principal.is_for_packages = c->principal.is_for_packages;
     n->principal.epoch_ms = c->principal.epoch_ms;
     n->expires_ms = n->principal.expires_ms = c->expires_ms;
     memcpy(n->kid, c->kid, sizeof n->kid);
@@ -185,8 +188,9 @@ static struct credential *credential_copy(const struct credential *c)
 enum err credential_current(struct auth *a, struct credential *c, struct credential **ret, struct why *why)
 {
     if (c->expires_ms && c->expires_ms <= clock_wall_ms()) {
+        enum err e = token_ended(&c->principal, why);
         credential_drop(a, c);
-        return fail(why, ERR_UNAUTHORIZED, INVALID_TOKEN);
+        return e;
     }
     *ret = c;
     if (c->identity && identity_stands(c->identity))
@@ -203,20 +207,18 @@ enum err credential_current(struct auth *a, struct credential *c, struct credent
     return e;
 }
 
-void token_rejection_record(struct http_request *req, const struct principal *p)
-{
-    req->record.token_owner = p->anonymous ? NULL : arena_strdup(&req->arena, p->name);
-    req->record.token_id = arena_strdup_or_null(&req->arena, p->token_id);
-}
-
 /* credential_current for the token of a request. */
 static enum err token_current(struct auth *a, struct http_request *req, struct credential *c,
                               struct credential **ret, struct why *why)
 {
+    struct why reason;
+
     c->refs++; /* The cache drops a credential that is no longer valid. */
-    enum err e = credential_current(a, c, ret, why);
+    enum err e = credential_current(a, c, ret, &reason);
     if (e != OK) {
-        token_rejection_record(req, &c->principal);
+        token_rejection_record(a, req, &c->principal, &reason);
+        if (why)
+            *why = reason;
         *ret = NULL;
     }
     credential_unref(c);
@@ -310,7 +312,7 @@ enum err auth_check_refresh(struct auth *a, struct http_request *req, const char
     c->identity = identity_get(a, c->principal.name);
     c->principal.grants = c->identity->grants;
     if (c->principal.via != TOKEN_REFRESH || c->expires_ms <= clock_wall_ms() || !token_stands(a, c)) {
-        token_rejection_record(req, &c->principal);
+        token_owner_record(req, &c->principal);
         credential_unref(c);
         return fail(why, ERR_UNAUTHORIZED, "Refresh token expired or revoked");
     }

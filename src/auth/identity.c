@@ -131,7 +131,7 @@ static struct identity *identity_read(struct auth *a, const char *name)
         i->must_change = user.must_change;
         i->second_factor = mfa_required(a->o.reader, name);
         i->epoch_ms = user.epoch_ms;
-        i->sign_in_due_ms = sign_in_due_ms(a->o.reader, name);
+        i->sign_in = sign_in_deadline_of(a->o.reader, name);
         i->password = copy(user.password);
         i->provider = copy(user.provider);
         i->login_names = login_names_read(a, &arena, &user);

@@ -8,6 +8,7 @@
 #include <openssl/evp.h>
 
 #include "pantera/auth.h"
+#include "pantera/meta/accounts/provider.h"
 #include "pantera/meta/accounts/user.h"
 #include "src/auth/passwords/remote.h"
 
@@ -32,11 +33,13 @@ EVP_PKEY *keyring_find(const struct keyring *k, const char *kid);
 void keyring_refresh(struct keyring *k, struct meta_reader *r, const struct seal_key *seal);
 
 /* --- jwt.c: tokens as text --- */
+#define INVALID_TOKEN "Invalid token"
 struct claims {
     const char *user, *context, *id, *kid;
     enum token_type type;
     int64_t epoch_ms, issued_ms, expires_ms; /* expires_ms 0: never */
     const char *scope;                       /* or NULL */
+    bool is_for_packages;
 };
 /* The text looks like a token: "eyJ" and two dots. Tells tokens from passwords in Basic credentials. */
 bool token_shaped(const char *text, size_t length);
@@ -95,8 +98,8 @@ bool scope_hides(const struct principal *p, const char *repo);
 /* --- derive.c --- */
 /* What a principal has shown in this request, from weak to strong. */
 enum proof {
-    PROOF_LIMITED, /* nothing, a token with a scope, a subscription key or a signed URL */
-    PROOF_API_TOKEN,
+    PROOF_LIMITED,   /* nothing, a token with a scope, a subscription key or a signed URL */
+    PROOF_API_TOKEN, /* or any token that is only for packages */
     PROOF_SESSION,
     PROOF_PASSWORD, /* or a provider has just vouched for the user */
     PROOF_NEVER,    /* for rules that no principal meets */
@@ -104,7 +107,7 @@ enum proof {
 enum proof principal_proof(const struct principal *p);
 /* Completes the orders with id, type, scope and times, so that they have at most the authority of `parent`.
  * FORBIDDEN or UNAUTHORIZED: `parent` may not make them. */
-MUST_USE enum err authority_derive(struct auth *a, struct arena *arena, const struct principal *parent,
+MUST_USE enum err authority_derive(struct auth *a, struct http_request *req, const struct principal *parent,
                                    struct token_order *orders, unsigned count, struct why *why);
 
 /* --- propose.c: auth_propose without account_change_check, for a request that has proved its right to the
@@ -127,7 +130,8 @@ struct identity {
     uint64_t user_stamp, policy_stamp;
     struct identity *account; /* of a project: its service account, which need not exist */
     bool exists, enabled, must_change, second_factor, anonymous;
-    int64_t epoch_ms, sign_in_due_ms;
+    int64_t epoch_ms;
+    struct sign_in_deadline sign_in;
     char *name, *password, *provider;
     json_t *login_names; /* folded; NULL: the user is not from the directory */
     struct grants *grants;
@@ -181,10 +185,20 @@ void credential_drop(struct auth *a, struct credential *c);
 
 /* --- validity.c --- */
 struct revocable principal_revocable(const struct principal *p);
-/* False if the token has been revoked. Otherwise updates the times at which it expires and is suspended. The
- * credential must have its identity, and no request may use it yet. */
+/* False if the token has been revoked or has expired. Updates what its row and its user can change: its
+ * purpose, and when it expires and is suspended. The credential must have its identity, and no request may
+ * use it yet. */
 bool token_stands(struct auth *a, struct credential *c);
 enum err suspension_check(const struct principal *p, struct why *why);
+/* Always UNAUTHORIZED, with the reason for which a genuine token is no longer valid. */
+enum err token_ended(const struct principal *p, struct why *why);
+
+/* --- rejections.c --- */
+/* Tells the access log whose token the request has sent. The token is genuine, but no longer valid. */
+void token_owner_record(struct http_request *req, const struct principal *p);
+/* The same, and makes `why` the text of the request's 401, and counts the use for administrators. */
+void token_rejection_record(struct auth *a, struct http_request *req, const struct principal *p,
+                            const struct why *why);
 
 /* --- audit.c: for http_on_end. Records the first successful request with a token that is limited to
  *     repositories, so that the console can confirm the setup of a client --- */
@@ -208,7 +222,15 @@ void throttle_free(struct throttle *t);
 /* Counts an attempt. 0: it is allowed; otherwise the ms to wait. */
 uint64_t throttle_take(struct throttle *t, const char *user, const char *address);
 void throttle_give_back(struct throttle *t, const char *user, const char *address); /* after a success */
-struct throttle *throttle_shared(void);                                             /* that of the process */
+/* The reserve, for an attempt that throttle_take has refused. */
+struct attempt_origin {
+    const char *user, *address;
+    const char *forwarded_for; /* what an untrusted proxy says of the client, or "" */
+    const char *guess;         /* a digest of the password, or NULL */
+};
+bool throttle_take_reserve(struct throttle *t, const struct attempt_origin *origin);
+void throttle_give_back_reserve(struct throttle *t, const struct attempt_origin *origin);
+struct throttle *throttle_shared(void); /* that of the process */
 /* The same with a single bucket; *ret_left: what is left in it. */
 uint64_t throttle_take_share(struct throttle *t, const struct share *share, float *ret_left);
 /* The client's network, "2001:db8::/56". For IPv4 the address itself, because a client has only one. */
@@ -221,8 +243,6 @@ bool is_secret(const char *text, size_t length);
 /* Checks a signed token of ours. `user`: the name in Basic credentials, or NULL. The cache owns *ret. */
 enum err signed_token_check(struct auth *a, struct http_request *req, const char *user, const char *text,
                             struct credential **ret, struct why *why);
-/* Tells the access log whose token the request has sent. The token is genuine, but no longer valid. */
-void token_rejection_record(struct http_request *req, const struct principal *p);
 struct issuer;
 struct login;
 struct sso;

@@ -29,6 +29,10 @@ enum err refusal(const struct principal *p, enum permission need, struct why *wh
     if (p->only)
         return fail(why, ERR_FORBIDDEN,
                     "permission denied: a signed URL is only valid for the request that it was created for");
+    if (p->is_for_packages)
+        return fail(why, ERR_FORBIDDEN,
+                    "permission denied: this token comes from a package client's login, so it only works for "
+                    "packages. Create another one with `pantera token create`");
     if (need == PERM_READER || need == PERM_MEMBER)
         return fail(why, ERR_FORBIDDEN, "permission denied: your roles don't grant 'read' on any repository");
     return fail(why, ERR_FORBIDDEN, "permission denied: your roles don't grant '%s' in '%s'",

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `pantera token id`, `show`, `downloads` and `revoke`: the commands for a token that has leaked. */
+/* The `pantera token` commands for a token that has leaked, or that no longer works. */
 #include <string.h>
 
 #include "pantera/base/digest.h"
@@ -77,6 +77,33 @@ int cli_token_downloads(struct cli *cli, int argc, char **argv)
     return cli_show(cli, rows,
                     (const char *const[]){ "REPOSITORY:repository", "PACKAGE:package", "VERSION:version",
                                            "FROM:address", "FIRST:first", "LAST:last", "COUNT:count", NULL });
+}
+
+static int pages_show(struct cli *cli, const char *path, const char *const *columns)
+{
+    int code;
+    json_t *rows = cli_pages(cli, cli_query(cli, path, (const char *const[]){ "page", "size", NULL }), &code);
+
+    return rows ? cli_show(cli, rows, columns) : code;
+}
+
+int cli_token_rejected(struct cli *cli, int argc, char **argv)
+{
+    const char *path = "/rejected-tokens";
+
+    if (argc > 0)
+        path = arena_printf(&cli->arena, "%s?token=%s", path, cli_escape(cli, argv[0]));
+    return pages_show(cli, path,
+                      (const char *const[]){ "ID:id", "USER:user", "LABEL:label", "STATE:state",
+                                             "FROM:address", "CLIENT:client", "LAST:last", "COUNT:count",
+                                             NULL });
+}
+
+int cli_token_suspensions(struct cli *cli, int argc, char **argv)
+{
+    return pages_show(cli, "/token-suspensions",
+                      (const char *const[]){ "USER:user", "SUSPENDS:suspends_at", "SUSPENDED:suspended",
+                                             "TOKENS:tokens", "LAST USED:last_used_at", NULL });
 }
 
 /* Tries the caller's own tokens first, because that needs no permission. */

@@ -325,7 +325,8 @@ int cli_tokens_show(struct cli *cli, const char *path)
 {
     return cli_get(cli, path, "tokens",
                    (const char *const[]){ "ID:id", "LABEL:label", "CREATED:created_at", "EXPIRES:expires_at",
-                                          "LAST USED:last_used_at", "REPOSITORIES:repositories", NULL });
+                                          "SUSPENDS:suspends_at", "LAST USED:last_used_at",
+                                          "PACKAGES ONLY:packages_only", "REPOSITORIES:repositories", NULL });
 }
 
 int cli_token_list(struct cli *cli, int argc, char **argv)

@@ -75,6 +75,8 @@ static void failure_send(struct http_request *req, struct reply_error r)
     check(e != OK);
     if (e == ERR_NOT_CURRENT && may_wait_for_lease(req) && http_restart(req))
         return;
+    if (e == ERR_UNAUTHORIZED && req->record.token_problem)
+        r.text = req->record.token_problem;
     record_failure(req, e, r.text);
     /* src/upstream logs failures of other registries (502); a 503 ends by itself. */
     if (r.status >= 500 && r.status != 502 && r.status != 503)

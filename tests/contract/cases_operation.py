@@ -287,6 +287,19 @@ def _(s):
     s.expect(403, "DELETE", f"/users/{USER}/mfa")
 
 
+# --- tokens that no longer work ---
+
+
+@case("GET /rejected-tokens", "200")
+def _(s):
+    s.expect(200, "GET", "/rejected-tokens?token=none", shape={"items": list, "total": int})
+
+
+@case("GET /token-suspensions", "200")
+def _(s):
+    s.expect(200, "GET", "/token-suspensions", shape={"items": list, "total": int})
+
+
 # --- the load of accounts ---
 
 

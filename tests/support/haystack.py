@@ -109,6 +109,8 @@ ROWS = [
     ("workload_threat", PAST_LONG_PAGE, {"agent_id": f"{FIRST_ID + 1}", "reference": "word",
                                          "type": "'running_image_blocked'", "since_ms": "time"}),
     ("caller_minute", PAST_PAGE, {"minute": "time / 60000", "caller": "word", "requests": "n"}),
+    ("rejected_token", PAST_PAGE, {"id": "word", "address": "''", "user": "'holder'", "state": "'revoked'",
+                                   "client": "''", "count": "1", "first_ms": "time", "last_ms": "time"}),
     ("webhook_delivery", PAST_PAGE, {"webhook_id": "1", "event": "n", "state": "'failed'",
                                      "message": "word"}),
     ("job", PAST_PAGE, {"id": ID, "kind": "'check'", "args": "'{}'", "state": "'done'", "progress": "'{}'",

@@ -4,6 +4,7 @@ import contextlib
 import http.server
 import json
 import threading
+import time
 from dataclasses import dataclass, field
 from urllib.parse import parse_qs, urlencode, urlsplit
 
@@ -58,6 +59,7 @@ class Company:
     def __init__(self, node, server, style):
         self.node, self.server, self.style = node, server, style
         self.admin, self.addresses = node.admin(), {}
+        self.days_ahead = 0  # of the node's clock
         self.admin.put_role("staff", {"*": ["read"]})
         self.admin.must("PUT", "/service-accounts/scim", {"roles": []})
         self.scim_token = self.admin.must("POST", "/service-accounts/scim/tokens", {"label": "test"})
@@ -123,8 +125,10 @@ class Company:
         nobody = self.computer_of(person)
         start = nobody.must("GET", f"/auth/providers/oidc/redirect?callback_url={CALLBACK}")
         (nonce,) = parse_qs(urlsplit(start["url"]).query)["nonce"]
+        now = int(time.time()) + self.days_ahead * 86400
         self.server.id_token = job_token(self.server.url, aud="pantera", sub=self.subject(person),
-                                         oid=person.id, preferred_username=person.name, nonce=nonce)
+                                         oid=person.id, preferred_username=person.name, nonce=nonce,
+                                         iat=now, exp=now + 600)
         body = {"provider": "oidc", "code": "1", "state": start["state"], "callback_url": CALLBACK}
         return nobody.api("POST", "/auth/callback", body)
 

@@ -4,7 +4,7 @@ import {allPages, call} from '../../api.js';
 import {action, buttons, carefully, tag, time} from '../../components.js';
 import {h} from '../../dom.js';
 import {formDialog} from '../../form.js';
-import {t} from '../../texts.js';
+import {dateTime, t} from '../../texts.js';
 import {command} from '../../ui/copy.js';
 import {formatBadge} from '../../ui/formats.js';
 import {emptyState} from '../../ui/parts.js';
@@ -14,7 +14,8 @@ const ACTIONS = ['read', 'write', 'delete'];
 const FILTER_FROM = 7;  // repositories
 
 /** @param {Json} token */
-function scope({limited, repositories = {}}) {
+function scope({limited, packages_only: packagesOnly, repositories = {}}) {
+  if (packagesOnly) return tag(t('token.packages only'));
   if (!limited)
     return limited === false ? tag(t('token.unlimited'), 'warn') : h('small', null, t('token.unknown'));
   return h(
@@ -23,6 +24,13 @@ function scope({limited, repositories = {}}) {
           .map(
               ([name, actions]) =>
                   tag(`${name}: ${actions.map((/** @type {string} */ a) => t(`may.${a}`)).join(', ')}`)));
+}
+
+/** @param {Json} token */
+function suspension({expired, suspended, suspends_at: start}) {
+  if (expired || !start) return null;
+  return suspended ? tag(t('token.state.suspended'), 'warn') :
+                     h('small', null, t('token.suspends', {time: dateTime(start)}));
 }
 
 /** @param {Json} token */
@@ -63,7 +71,7 @@ export function tokenTable(tokens, path, reader, maker = null) {
     {
       title: t('field.label'),
       sort: (token) => token.label,
-      cell: (token) => h('span', {class: 'stack token'}, token.label, scope(token))
+      cell: (token) => h('span', {class: 'stack token'}, token.label, scope(token), suspension(token))
     },
     {
       title: t('token.used'),

@@ -52,16 +52,20 @@ static void entrance_signed(struct http_request *req, enum err e, const struct w
     struct entrance *s = req->context;
     const struct principal *p = s->owner ? s->owner : req->principal;
     s->order = orders;
-    if (e || s->asked.session)
+    if (e || s->asked.session) {
         entrance_end(req, e, why);
-    else
-        auth_propose(req, "token.add",
-                     json_pack("{s:s, s:s, s:s, s:s, s:I, s:I, s:s*, s:s, s:s*, s:I}", "user", p->name, "id",
-                               orders->id, "type", "api", "label", s->asked.label, "expires_ms",
-                               (json_int_t)orders->expires_ms, "epoch_ms", (json_int_t)p->epoch_ms, "secret",
-                               s->prefix ? "" : NULL, "scope", s->scope ? s->scope : "", "replaces",
-                               s->replaces, "overlap_ms", (json_int_t)s->overlap_ms),
-                     entrance_added, NULL);
+        return;
+    }
+    const char *scope = orders->is_for_packages ? SCOPE_PACKAGES : "";
+    if (orders->scope)
+        scope = orders->scope;
+    auth_propose(req, "token.add",
+                 json_pack("{s:s, s:s, s:s, s:s, s:I, s:I, s:s*, s:s, s:s*, s:I}", "user", p->name, "id",
+                           orders->id, "type", "api", "label", s->asked.label, "expires_ms",
+                           (json_int_t)orders->expires_ms, "epoch_ms", (json_int_t)p->epoch_ms, "secret",
+                           s->prefix ? "" : NULL, "scope", scope, "replaces", s->replaces, "overlap_ms",
+                           (json_int_t)s->overlap_ms),
+                 entrance_added, NULL);
 }
 
 static void entrance_issue(struct http_request *req)
@@ -87,9 +91,11 @@ static void entrance_issue(struct http_request *req)
         return;
     }
     days = days == DAYS_LONGEST ? policy.api_max_days : days == DAYS_FOR_EVER ? 0 : days;
-    struct token_order order = {
-        .type = TOKEN_API, .lifetime_ms = days * DAY_MS, .scope = s->scope, .prefix = s->prefix
-    };
+    struct token_order order = { .type = TOKEN_API, .lifetime_ms = days * DAY_MS, .prefix = s->prefix };
+    if (s->scope && strcmp(s->scope, SCOPE_PACKAGES) == 0) /* It replaces such a token. */
+        order.is_for_packages = true;
+    else
+        order.scope = s->scope;
     if (s->asked.session)
         order = (struct token_order){ .type = TOKEN_ACCESS, .lifetime_ms = policy.access_s * 1000 };
     auth_issue(worker_of(req)->auth, req, s->owner ? s->owner : req->principal, &order, 1, entrance_signed,
@@ -215,7 +221,9 @@ static void use_describe(struct http_request *req, const char *user, const char 
         return;
     if (use.scope)
         json_object_set_new(item, "limited", json_boolean(*use.scope));
-    if (use.scope && *use.scope)
+    if (use.scope && strcmp(use.scope, SCOPE_PACKAGES) == 0)
+        json_object_set_new(item, "packages_only", json_true());
+    else if (use.scope && *use.scope)
         json_object_set_new(item, "repositories", scope_describe(&req->arena, use.scope));
     if (use.used_ms)
         json_object_set_new(item, "last_used_at", json_string(clock_rfc3339(use.used_ms, text)));
@@ -227,7 +235,7 @@ enum err account_tokens(struct http_request *req, const char *user, enum token_t
     struct token *tokens;
     unsigned count;
     char text[32];
-    int64_t now = clock_wall_ms();
+    int64_t now = clock_wall_ms(), suspended_ms = sign_in_deadline_of(worker_of(req)->reader, user).due_ms;
     token_list(worker_of(req)->reader, &req->arena, user, type == TOKEN_REFRESH ? "refresh" : "api", &tokens,
                &count);
     json_t *list = json_array();
@@ -240,6 +248,10 @@ enum err account_tokens(struct http_request *req, const char *user, enum token_t
             json_object_set_new(item, "expired", json_boolean(t->expires_ms <= now));
         } else {
             json_object_set_new(item, "permanent", json_true());
+        }
+        if (suspended_ms && (!t->expires_ms || suspended_ms < t->expires_ms)) {
+            json_object_set_new(item, "suspends_at", json_string(clock_rfc3339(suspended_ms, text)));
+            json_object_set_new(item, "suspended", json_boolean(suspended_ms <= now));
         }
         use_describe(req, user, t->id, item);
         json_array_append_new(list, item);

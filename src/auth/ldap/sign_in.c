@@ -63,6 +63,8 @@ static enum err talk(struct connection *c, void *arg, struct why *why)
     if (e == ERR_NOT_FOUND && t->id)
         return fail(why, e, "this user is linked to the directory entry %.100s, which no longer exists",
                     t->id);
+    if (e == ERR_NOT_FOUND) /* The filter contains the typed name, which could be a password. */
+        return fail(why, e, "no entry in 'user-base' matches this user name");
     if (e || (e = connection_bind(c, t->person.dn, t->password, why)) ||
         !provider_uses_groups(&t->directory.provider))
         return e;

@@ -128,9 +128,9 @@ enum err provider_config_check(const char *type, const json_t *config, struct wh
                     "not have a query string");
     const char *period = json_string_at(config, "reauthenticate-after");
     int64_t period_ms;
-    return period ? typed_duration_check("reauthenticate-after", period, 1000, REAUTHENTICATE_MAX_MS,
-                                         &period_ms, why)
-                  : OK;
+    if (!period || strcmp(period, REAUTHENTICATE_NEVER) == 0)
+        return OK;
+    return typed_duration_check("reauthenticate-after", period, 1000, REAUTHENTICATE_MAX_MS, &period_ms, why);
 }
 
 /* --- groups and roles --- */

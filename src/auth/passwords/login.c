@@ -16,6 +16,7 @@
 #include "pantera/base/log.h"
 #include "pantera/http/tether.h"
 #include "pantera/meta/accounts/provider.h"
+#include "src/auth/passwords/attempt.h"
 
 enum { LOGINS = 256, WAITERS = 1024 };
 
@@ -31,6 +32,7 @@ struct login {
     struct login *next;
     struct password_hash hash;
     struct remote_check remote;
+    struct sign_in_attempt attempt;
     char password[LIMIT_PASSWORD + 1];
     struct auth *auth; /* NULL: it was freed (logins_abandon) */
     unsigned char key[32];
@@ -63,6 +65,7 @@ static void login_free(struct login *l)
         tether_free(w);
     }
     explicit_bzero(l->password, sizeof l->password);
+    explicit_bzero(&l->attempt, sizeof l->attempt);
     free(l->name);
     free(l->address);
     free(l->encoded);
@@ -111,7 +114,12 @@ static void record(struct auth *a, const char *name, const char *address,
                    const struct password_source *source, const char *refused)
 {
     const char *method = source ? source->context : "password";
-    audit_sign_in(a->o.cluster, a->o.loop, &(struct sign_in){ name, address, method, refused });
+    struct arena arena;
+
+    arena_init(&arena);
+    audit_sign_in(a->o.cluster, a->o.loop,
+                  &(struct sign_in){ typed_name_for_log(a, &arena, name), address, method, refused });
+    arena_release(&arena);
 }
 
 /* Clients send a cached password with every request. Records that only once per hour and address.
@@ -181,6 +189,28 @@ static const char *refusal_reason(const struct login *l)
     return has_left ? "this user name belongs to a disabled directory user" : NULL;
 }
 
+struct throttled {
+    struct auth *auth;
+    enum permission need;
+    auth_guard_cb *done;
+    void *arg;
+};
+
+static void throttled_answer(struct http_request *req, void *arg)
+{
+    const struct throttled *t = arg;
+    struct why why;
+    enum err e = auth_attempt_refuse(req, &why);
+
+    guard_finish(t->auth, req, t->need, e, &why, NULL, t->done, t->arg);
+}
+
+/* Neither the response to an attempt from the reserve nor its time tells whether the password was checked. */
+static void refuse_as_throttled(struct http_request *req, struct throttled answer)
+{
+    sign_in_refuse_later(req, throttled_answer, arena_memdup(&req->arena, &answer, sizeof answer));
+}
+
 /* Answers all waiters and frees the login. `reason`: for the audit log, if `why` tells the client less. */
 static void login_end(struct login *l, enum err e, struct why *why, const char *reason)
 {
@@ -194,11 +224,13 @@ static void login_end(struct login *l, enum err e, struct why *why, const char *
     else if (!e && !l->session)
         record_again(a, c, l->address);
     if (e != ERR_UNAUTHORIZED)
-        throttle_give_back(throttle_shared(), l->name, l->address);
+        attempt_give_back(&l->attempt);
     while (l->waiters) {
         struct waiter *w = l->waiters;
         l->waiters = w->next;
-        if (w->req)
+        if (w->req && e && l->attempt.is_reserve)
+            refuse_as_throttled(w->req, (struct throttled){ a, w->need, w->done, w->arg });
+        else if (w->req)
             guard_finish(a, w->req, w->need, e, why, c, w->done, w->arg);
         tether_free(w);
     }
@@ -235,7 +267,7 @@ static void on_remote(struct remote_check *check)
     } else if (v->err && l->encoded) { /* the attempt counts, because it was a guess at the local password */
         login_end(l, fail(&why, ERR_UNAUTHORIZED, "Invalid credentials"), &why, v->why.text);
     } else if (v->err) {
-        log_warn("auth", "cannot check the password of '%s': %s", l->name, v->why.text);
+        log_warn("auth", "cannot check a password from %s: %s", l->address, v->why.text);
         login_end(l, fail(&why, ERR_UNAVAILABLE, "the authentication server is temporarily unavailable"),
                   &why, v->why.text);
     } else if (v->proof.source->stores_hash && !l->encoded) {
@@ -295,17 +327,6 @@ static struct login *login_new(struct auth *a, struct http_request *req, const c
     return l;
 }
 
-static enum err throttled(struct http_request *req, const char *name, struct why *why)
-{
-    uint64_t wait = throttle_take(throttle_shared(), name, req->peer ? req->peer : "");
-    char text[24];
-    if (!wait)
-        return OK;
-    snprintf(text, sizeof text, "%llu", (unsigned long long)(wait + 999) / 1000);
-    http_set_header(req, "Retry-After", text);
-    return fail(why, ERR_TOO_MANY, "too many failed sign-ins; try again in %s s", text);
-}
-
 void login_start(struct auth *a, struct http_request *req, const char *name, const char *password,
                  enum permission need, bool session, auth_guard_cb *done, void *arg)
 {
@@ -313,6 +334,7 @@ void login_start(struct auth *a, struct http_request *req, const char *name, con
     struct why why = { "" };
     struct credential *c = NULL;
     struct login *l;
+    struct sign_in_attempt attempt;
     enum err e = OK;
     /* No user has an empty password. zypper tries one on each connection before it sends the right one,
      * so this neither counts as a guess nor fills the audit log. */
@@ -332,17 +354,21 @@ void login_start(struct auth *a, struct http_request *req, const char *name, con
     for (l = a->logins; l; l = l->next)
         if (memcmp(l->key, key, 32) == 0 && waiter_add(l, req, need, done, arg))
             return;
-    if ((e = throttled(req, name, &why))) {
+    if ((e = attempt_begin(a, req, name, password, &attempt, &why))) {
         record(a, name, req->peer ? req->peer : "", NULL, "locked out: too many failed sign-ins");
-        goto now;
+        if (!attempt.is_reserve)
+            goto now;
+        refuse_as_throttled(req, (struct throttled){ a, need, done, arg });
+        return;
     }
     if (a->login_count >= LOGINS) {
-        throttle_give_back(throttle_shared(), name, req->peer ? req->peer : "");
+        attempt_give_back(&attempt);
         e = fail(&why, ERR_UNAVAILABLE, "too many sign-ins are in progress; try again");
         goto now;
     }
     l = login_new(a, req, name, password, key);
     l->session = session;
+    l->attempt = attempt;
     check(waiter_add(l, req, need, done, arg));
     if (l->encoded || !remote_start(l))
         hash_start(l);
@@ -356,14 +382,4 @@ void auth_login(struct auth *a, struct http_request *req, const char *name, cons
 {
     /* PERM_PUBLIC: needs no permission, and the caller checks the second factor (guard_finish). */
     login_start(a, req, name, password, PERM_PUBLIC, true, done, arg);
-}
-
-enum err auth_attempt(struct http_request *req, const char *name, struct why *why)
-{
-    return throttled(req, name, why);
-}
-
-void auth_attempt_right(struct http_request *req, const char *name)
-{
-    throttle_give_back(throttle_shared(), name, req->peer ? req->peer : "");
 }

@@ -9,6 +9,13 @@
  *   user               100 per minute from all addresses; after that, each address has one per minute.
  *                      So guessing from many addresses is slow, but does not lock the user out
  *
+ * Clients behind a proxy share an address, so one of them can empty its first two buckets for all. Each user
+ * then still has a small reserve there, which login.c uses without telling whether it has:
+ *
+ *   (user, address)            10 per minute, so a forged X-Forwarded-For gains little
+ *   the same, forwarded for    6 at once, then one per minute
+ *   the same, password         3 at once, then one in five minutes. A job with an old password stops here
+ *
  * The table has a fixed size. If a set is full, it drops its fullest bucket, because that one
  * limits least. */
 #include <arpa/inet.h>
@@ -215,6 +222,59 @@ void throttle_give_back(struct throttle *t, const char *user, const char *addres
     uv_mutex_lock(&t->lock);
     uint64_t now = t->now_ms();
     for (unsigned i = t->per_user > 0 ? 0 : OTHERS; i < count; i++)
+        add(t, &shares[i], 1, now);
+    uv_mutex_unlock(&t->lock);
+}
+
+/* --- the reserve --- */
+
+enum { RESERVE_SHARES = 4, RESERVE_PER_CLIENT = 6, RESERVE_PER_GUESS = 3, GUESS_INTERVAL_MS = 5 * MINUTE_MS };
+
+static unsigned reserve_shares_of(const struct throttle *t, const struct attempt_origin *origin,
+                                  struct share ret[RESERVE_SHARES])
+{
+    char network[INET6_ADDRSTRLEN + 100], user[LIMIT_NAME + 1];
+
+    name_fold(origin->user, user);
+    network_key(origin->address, 48, network, sizeof network);
+    ret[0] = (struct share){ .capacity = t->per_user, .window_ms = MINUTE_MS };
+    snprintf(ret[0].key, sizeof ret->key, "user %.500s", user);
+    ret[1] = (struct share){ .capacity = t->per_pair, .window_ms = MINUTE_MS };
+    snprintf(ret[1].key, sizeof ret->key, "reserve %s %.500s", network, user);
+    ret[2] = (struct share){ .capacity = RESERVE_PER_CLIENT, .window_ms = RESERVE_PER_CLIENT * MINUTE_MS };
+    snprintf(ret[2].key, sizeof ret->key, "client %s %.100s %.500s", network, origin->forwarded_for, user);
+    if (!origin->guess)
+        return RESERVE_SHARES - 1;
+    ret[3] =
+        (struct share){ .capacity = RESERVE_PER_GUESS, .window_ms = RESERVE_PER_GUESS * GUESS_INTERVAL_MS };
+    snprintf(ret[3].key, sizeof ret->key, "guess %s %.100s %.500s", network, origin->guess, user);
+    return RESERVE_SHARES;
+}
+
+bool throttle_take_reserve(struct throttle *t, const struct attempt_origin *origin)
+{
+    struct share shares[RESERVE_SHARES];
+    unsigned count = reserve_shares_of(t, origin, shares);
+    bool is_allowed = true;
+
+    uv_mutex_lock(&t->lock);
+    uint64_t now = t->now_ms();
+    for (unsigned i = 0; i < count && is_allowed; i++)
+        is_allowed = wait_of(t, &shares[i], now) == 0;
+    for (unsigned i = 0; i < count && is_allowed; i++)
+        add(t, &shares[i], -1, now);
+    uv_mutex_unlock(&t->lock);
+    return is_allowed;
+}
+
+void throttle_give_back_reserve(struct throttle *t, const struct attempt_origin *origin)
+{
+    struct share shares[RESERVE_SHARES];
+    unsigned count = reserve_shares_of(t, origin, shares);
+
+    uv_mutex_lock(&t->lock);
+    uint64_t now = t->now_ms();
+    for (unsigned i = 0; i < count; i++)
         add(t, &shares[i], 1, now);
     uv_mutex_unlock(&t->lock);
 }

@@ -7,7 +7,10 @@
  *   session    a refresh token with its access tokens, whose ids begin with the session's id and end with it
  *   API token  has a row of its own, and outlives the session in which a person made it
  *
- * Only a person who has signed in gets sessions and API tokens. All three end with the user's epoch. */
+ * Only a person who has signed in gets sessions and API tokens. All three end with the user's epoch.
+ *
+ * A package client keeps its token where install scripts can read it. So a token that is made outside of the
+ * management API is only for packages, and `may` gives it no permission there. */
 #include <stdio.h>
 #include <string.h>
 
@@ -18,9 +21,9 @@
 
 enum proof principal_proof(const struct principal *p)
 {
-    if (!may(p, PERM_ANYONE) || p->only)
+    if (!may(p, PERM_ACCOUNT) || p->only)
         return PROOF_LIMITED;
-    if (p->via == TOKEN_API)
+    if (p->via == TOKEN_API || p->is_for_packages)
         return PROOF_API_TOKEN;
     return p->via == TOKEN_NONE ? PROOF_PASSWORD : PROOF_SESSION;
 }
@@ -75,9 +78,10 @@ static void session_join(struct auth *a, struct arena *arena, const struct princ
     snprintf(access->id, sizeof access->id, "%.36s%c%s", session, SESSION_END, own);
 }
 
-enum err authority_derive(struct auth *a, struct arena *arena, const struct principal *parent,
+enum err authority_derive(struct auth *a, struct http_request *req, const struct principal *parent,
                           struct token_order *orders, unsigned count, struct why *why)
 {
+    struct arena *arena = &req->arena;
     bool session = false;
     enum err e = suspension_check(parent, why);
     for (unsigned n = 0; n < count; n++)
@@ -85,6 +89,8 @@ enum err authority_derive(struct auth *a, struct arena *arena, const struct prin
     for (unsigned n = 0; n < count && !e; n++) {
         struct token_order *o = &orders[n];
         order_begin(o);
+        if (parent->is_for_packages || !req->listener->is_for_management)
+            o->is_for_packages = true;
         e = session || o->type == TOKEN_API ? person_check(parent, why) : copy_derive(arena, parent, o, why);
         if (!e && session && o->type == TOKEN_ACCESS)
             session_join(a, arena, parent, o);

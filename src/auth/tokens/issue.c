@@ -40,6 +40,7 @@ static void issue_run(struct work *work)
             .issued_ms = o->issued_ms,
             .expires_ms = o->expires_ms,
             .scope = i->scopes[n],
+            .is_for_packages = o->is_for_packages,
         };
         i->err = token_build(&c, i->private_pem, &i->tokens[n]);
     }
@@ -88,7 +89,7 @@ void auth_issue(struct auth *a, struct http_request *req, const struct principal
     struct why why = { "" };
     check(count == 1 || (count == TOKEN_ORDERS && !orders->prefix));
     struct token_order *derived = arena_memdup(&req->arena, orders, count * sizeof *orders);
-    enum err e = authority_derive(a, &req->arena, p, derived, count, &why);
+    enum err e = authority_derive(a, req, p, derived, count, &why);
     keyring_refresh(&a->keyring, a->o.reader, cluster_seal_key(a->o.cluster));
     if (!e && derived->prefix)
         secret_make(&req->arena, derived);

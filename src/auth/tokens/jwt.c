@@ -51,11 +51,11 @@ static enum err header_parse(struct arena *a, const char *text, size_t length, c
     const char *kid = json_string_value(json_object_get(header, "kid"));
     enum err e = OK;
     if (!alg || strcmp(alg, "RS256") != 0)
-        e = fail(why, ERR_UNAUTHORIZED, "Invalid or expired token");
+        e = fail(why, ERR_UNAUTHORIZED, INVALID_TOKEN);
     else
         *ret_kid = kid ? arena_strdup(a, kid) : NULL;
     if (!e && (!*ret_kid || json_object_get(header, "crit")))
-        e = fail(why, ERR_UNAUTHORIZED, "Invalid or expired token");
+        e = fail(why, ERR_UNAUTHORIZED, INVALID_TOKEN);
     json_decref(header);
     return e;
 }
@@ -87,12 +87,13 @@ static enum err claims_read(struct arena *a, const char *text, struct claims *re
 {
     jwt_t *jwt = NULL;
     if (jwt_decode(&jwt, text, NULL, 0) != 0)
-        return fail(why, ERR_UNAUTHORIZED, "Invalid or expired token");
+        return fail(why, ERR_UNAUTHORIZED, INVALID_TOKEN);
     int64_t exp = claim_int(jwt, "exp", 0);
     ret->user = claim_text(jwt, a, "sub");
     ret->context = claim_text(jwt, a, "context");
     ret->id = claim_text(jwt, a, "jti");
     ret->scope = claim_text(jwt, a, "scope");
+    ret->is_for_packages = jwt_get_grant(jwt, "use") != NULL;
     ret->type = token_type_parse(jwt_get_grant(jwt, "type"));
     ret->epoch_ms = claim_int(jwt, "epoch", -1);
     ret->issued_ms = claim_int(jwt, "iat", 0) * 1000;
@@ -101,7 +102,7 @@ static enum err claims_read(struct arena *a, const char *text, struct claims *re
     /* Every claim is required, except that an API token may have no expiry. */
     if (!ret->user || !ret->context || !ret->id || ret->type == TOKEN_NONE || ret->epoch_ms < 0 || exp < 0 ||
         exp > INT64_MAX / 1000 || (!exp && ret->type != TOKEN_API))
-        return fail(why, ERR_UNAUTHORIZED, "Invalid or expired token");
+        return fail(why, ERR_UNAUTHORIZED, INVALID_TOKEN);
     return OK;
 }
 
@@ -110,7 +111,7 @@ enum err token_parse(const struct keyring *k, struct arena *a, const char *text,
 {
     size_t size;
     if (length > LIMIT_TOKEN || !token_shaped(text, length))
-        return fail(why, ERR_UNAUTHORIZED, "Invalid or expired token");
+        return fail(why, ERR_UNAUTHORIZED, INVALID_TOKEN);
     const char *first = memchr(text, '.', length);
     const char *last = memrchr(text, '.', length);
     enum err e = header_parse(a, text, (size_t)(first - text), &ret->kid, why);
@@ -119,7 +120,7 @@ enum err token_parse(const struct keyring *k, struct arena *a, const char *text,
     EVP_PKEY *key = keyring_find(k, ret->kid);
     const unsigned char *signature = base64_decode(a, last + 1, length - (size_t)(last + 1 - text), &size);
     if (!key || !signature || !signature_good(key, text, (size_t)(last - text), signature, size))
-        return fail(why, ERR_UNAUTHORIZED, "Invalid or expired token");
+        return fail(why, ERR_UNAUTHORIZED, INVALID_TOKEN);
     return claims_read(a, arena_strndup(a, text, length), ret, why);
 }
 
@@ -139,6 +140,8 @@ enum err token_build(const struct claims *c, const char *private_pem, char **ret
     rc = rc ? rc : jwt_add_grant_int(jwt, "epoch", (long)c->epoch_ms);
     if (!rc && c->scope)
         rc = jwt_add_grant(jwt, "scope", c->scope);
+    if (!rc && c->is_for_packages)
+        rc = jwt_add_grant(jwt, "use", "packages");
     if (!rc && c->expires_ms)
         rc = jwt_add_grant_int(jwt, "exp", (long)(c->expires_ms / 1000));
     if (!rc && !(text = jwt_encode_str(jwt)))

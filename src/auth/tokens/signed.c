@@ -39,7 +39,7 @@ const char *auth_sign(struct auth *a, struct http_request *req, const struct sig
     struct token_order order = { .type = TOKEN_ACCESS,
                                  .lifetime_ms = seconds * 1000,
                                  .scope = arena_printf(arena, "artifacts:%s:%s", what->repo, action) };
-    if (authority_derive(a, arena, p, &order, 1, NULL))
+    if (authority_derive(a, req, p, &order, 1, NULL))
         return "";
     const char *claims =
         arena_printf(arena, "2\n%lld\n%s\n%lld\n%lld\n%u\n%d\n%s\n%s", (long long)what->repo_id, p->name,
@@ -117,7 +117,7 @@ enum err signature_check(struct auth *a, struct http_request *req, const char *t
     c->principal.expires_ms = expires;
     c->principal.only = only;
     if (!signer_good(a, &req->arena, c)) {
-        token_rejection_record(req, &c->principal);
+        token_owner_record(req, &c->principal);
         return fail(why, ERR_UNAUTHORIZED, INVALID_SIGNATURE);
     }
     *ret = c;

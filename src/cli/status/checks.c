@@ -368,6 +368,7 @@ const struct status_check status_checks[] = {
     { "webhooks", webhooks_evaluate, "No webhook is failing" },
     { "directory", directory_evaluate, "No reported LDAP sync failures" },
     { "scim", scim_evaluate, "SCIM has a valid token, and covers all linked users" },
+    { "tokens", tokens_evaluate, "No tokens are about to be suspended" },
     { "agents", agents_evaluate, "No agent is holding up retention" },
     { 0 },
 };

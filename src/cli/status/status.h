@@ -34,5 +34,6 @@ json_t *status_metric(struct status_run *run, const char *name, const char *labe
 
 /* Checks that have a file of their own. */
 void encryption_evaluate(struct status_run *run);
+void tokens_evaluate(struct status_run *run);
 
 #endif

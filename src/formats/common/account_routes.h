@@ -11,7 +11,7 @@
  * permission  PUBLIC  no credentials; PUT or POST. The row answers for any repository's name, existing or not
  *             SCOPED  any caller, also the role anonymous and a subscription key
  *             NAMED   any user, also with a limited token
- *             ANYONE  any user, but not with a limited token
+ *             ACCOUNT any user, but not with a token that is limited to repositories or images
  * right       On the repository: READ, or ANY, which a path below the root needs.
  *
  * tests/integration/auth/test_routes.py calls every row as callers who lack its permission. */

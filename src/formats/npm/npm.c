@@ -116,8 +116,11 @@ static void handle_package(struct http_request *req, const struct repo *repo, co
 
 static void npm_handle(struct http_request *req, const struct repo *repo, const char *path)
 {
+    const char *notice = suspension_notice(req);
     struct npm_path *p = arena_alloc(&req->arena, sizeof *p);
 
+    if (notice)
+        http_set_header(req, "npm-notice", notice);
     req->context = p;
     npm_path_read(&req->arena, path, p);
     p->whole = path;

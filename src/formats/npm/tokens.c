@@ -134,8 +134,8 @@ static void on_create(struct http_request *req, char *data, size_t size, enum er
         reply_fail_text(req, ERR_BAD_REQUEST, "a token name cannot exceed 255 bytes");
     else if (limit)
         reply_fail_text(req, ERR_BAD_REQUEST,
-                        "the token restriction '%s' is not supported; tokens created with npm have the same "
-                        "permissions as their user",
+                        "the token restriction '%s' is not supported; tokens created with npm have all of "
+                        "their user's permissions on packages",
                         limit);
     else
         account_sign_in(req,

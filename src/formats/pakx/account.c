@@ -26,7 +26,7 @@ void pakx_whoami(struct http_request *req, const struct repo *repo, const char *
 {
     const json_t *p = profile(req);
     /* Limited tokens stand in URLs and build logs, so they get only the name. */
-    const json_t *email = may(req->principal, PERM_ANYONE) ? json_object_get(p, "email") : NULL;
+    const json_t *email = may(req->principal, PERM_ACCOUNT) ? json_object_get(p, "email") : NULL;
 
     (void)repo, (void)values;
     if (p)

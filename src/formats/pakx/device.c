@@ -138,7 +138,7 @@ void pakx_device_page(struct http_request *req, const struct repo *repo, const c
         page(req,
              arena_printf(&req->arena,
                           "Authorize the device at <b>%s</b> with the code <b>%s</b>? It will get a token "
-                          "with all permissions of <b>%s</b> in every repository. Allow this only if you "
+                          "with all permissions of <b>%s</b> on packages. Allow this only if you "
                           "just ran pakx login on that device.",
                           escaped(req, client), escaped(req, code), escaped(req, req->user)),
              arena_printf(&req->arena,

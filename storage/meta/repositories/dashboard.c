@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "pantera/meta/accounts/caller_load.h"
+#include "pantera/meta/accounts/rejected_token.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/repositories/usage.h"
@@ -114,5 +115,6 @@ enum err op_dashboard_flush(struct txn *t, const json_t *args, json_t **ret_resu
         "i", txn_settled(t) / 60000 - KEEP_MINUTES);
     usage_store(t, node, args);
     caller_loads_store(t, json_object_get(args, "callers"));
+    rejected_tokens_store(t, json_object_get(args, "rejected_tokens"));
     return OK;
 }

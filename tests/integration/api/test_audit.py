@@ -11,6 +11,7 @@ import struct
 import subprocess
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -121,13 +122,13 @@ def test_sign_ins_are_recorded_and_bounded(make_node):
         Client(node, f"guess-{n}", SECRETS["wrong"]).repo("GET", "/files/x")
     Client(node).api("POST", "/auth/token", {"name": "admin", "pass": SECRETS["wrong"]})
     failed = wait_until("nine rows", lambda: len(r := rows(admin, action="login.failed")) == 9 and r)
-    assert {r["resource"] for r in failed} == {f"guess-{n}" for n in range(8)} | {"admin"}
+    assert {r["resource"] for r in failed} == {"(unknown user)", "admin"}
     assert all(r["address"] == "127.0.0.1" and r["actor"] == "anonymous" for r in failed)
     assert all(r["after"]["method"] == "password" for r in failed)
     before = len(rows(admin))
-    for n in range(300):
-        r = Client(node, f"more-{n}", SECRETS["wrong"]).repo("GET", "/files/x")
-        assert r.status in (401, 429)
+    guessers = [Client(node, f"more-{n}", SECRETS["wrong"]) for n in range(300)]
+    with ThreadPoolExecutor(100) as pool:
+        assert set(pool.map(lambda client: client.repo("GET", "/files/x").status, guessers)) <= {401, 429}
     assert len(rows(admin)) - before <= 21  # two minutes' worth, if the minute turned meanwhile
     assert len(rows(admin, action="login.basic")) <= os.cpu_count()  # one a worker
 

@@ -55,6 +55,7 @@ PROBES = [
     Probe("users_tokens_get", parameters=("holder",)),
     Probe("service_accounts_tokens_get", parameters=("robot-needle",)),
     Probe("token_downloads_get", parameters=("hay00002",)),
+    Probe("rejected_tokens_get"),
     Probe("packyard_keys_list"),
     Probe("busiest_accounts_get", outcome=STOPS),
 
@@ -153,7 +154,8 @@ WITHOUT_LIMITS = {
         hosting_services_list hosting_domains_list hosting_deployments_list hosting_jobs_list
         hosting_runs_list hosting_replicas_list packyard_components_list scim_resource_types_get
         scim_schemas_get""",
-    "it has pages with a total of all matches": "image_workloads_get cooldown_fixes_get",
+    "it has pages with a total of all matches": """
+        image_workloads_get cooldown_fixes_get token_suspensions_get""",
     "it is documented as the most recent part of a log": """
         hosting_logs_get hosting_runs_log hosting_requests_list panguard_agents_get""",
 }

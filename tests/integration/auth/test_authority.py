@@ -121,6 +121,9 @@ def a_session(admin):
 @pytest.mark.parametrize("parent", [an_api_token, a_pakx_token, a_session])
 def test_a_credential_ends_with_its_parent(admin, parent, exchange):
     token, revoke = parent(admin)
+    if (parent, exchange) == (a_pakx_token, by_download_token):
+        assert bearer(admin, token).api("POST", "/repositories/files/artifact/download-token").status == 403
+        return
     use = exchange(bearer(admin, token))
     assert use() == 200
     revoke()

@@ -110,10 +110,10 @@ def test_backup_codes(admin, nodes):
 
 
 def test_guessing(admin, nodes):
-    """Ten wrong codes a minute and no more, with Retry-After; the right password does not buy another
+    """Ten wrong codes and the reserve, and no more, with Retry-After; the right password does not buy another
     try, and elsewhere nobody suffers."""
     dan, eve = Person(admin, nodes, "dan"), Person(admin, nodes, "eve")
-    answers = [dan.sign_in(nodes[0], dan.wrong()) for _ in range(15)]
+    answers = [dan.sign_in(nodes[0], dan.wrong()) for _ in range(20)]
     assert [r.status for r in answers[:9]] == [401] * 9
     assert answers[-1].status == 429 and int(answers[-1].headers["Retry-After"]) > 0
     assert dan.sign_in(nodes[0], dan.code()).status == 429, "not even the right one"

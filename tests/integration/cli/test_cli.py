@@ -41,6 +41,7 @@ ELSEWHERE = {**{f"{noun} show": "test_cli_verbs.py" for noun in SHOWN}, "convert
              "repo relocate": "test_relocate.py", "webhook": "test_webhooks.py",
              "rate": "test_rate_limits.py", "token id": "test_leaked_token.py",
              "token show": "test_leaked_token.py", "token downloads": "test_leaked_token.py",
+             "token rejected": "test_rejected_tokens.py", "token suspensions": "test_suspension.py",
              "service": "test_trusted_publishing.py", "trust": "test_trusted_publishing.py",
              "provider test": "test_ldap.py", "provider link": "test_ldap.py",
              "provider unlink": "test_ldap.py",

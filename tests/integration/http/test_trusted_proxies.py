@@ -8,6 +8,7 @@ import os
 import socket
 import ssl
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -30,6 +31,14 @@ def lock_out(client, headers=None):
     raise AssertionError("never locked out")
 
 
+def use_up_reserve(client, headers=None):
+    def guess(number):
+        return sign_in(client, WRONG | {"pass": f"guess {number}"}, headers)
+
+    with ThreadPoolExecutor(10) as pool:
+        assert 200 not in pool.map(guess, range(10))
+
+
 def test_clients_behind_a_trusted_proxy(make_node):
     node = make_node({"http_server": {"trusted_proxies": ["127.0.0.0/8"]}})
     admin = node.admin()
@@ -37,6 +46,7 @@ def test_clients_behind_a_trusted_proxy(make_node):
     right = {"name": "ci", "pass": PASSWORD}
     job, other = {"X-Forwarded-For": "6.6.6.6, 192.0.2.1"}, {"Forwarded": "for=\"[2001:db8::2]:99\""}
     lock_out(Client(node), job)
+    use_up_reserve(Client(node), job)
     # The right password too, and whatever the job writes in front of its address.
     assert sign_in(Client(node), right, {"X-Forwarded-For": "7.7.7.7, 192.0.2.1"}) == 429
     assert sign_in(Client(node), right, other) == 200
@@ -109,6 +119,7 @@ def test_clients_behind_a_proxy_that_forwards_tcp(make_node, tmp_path, tls):
     addresses = socket.inet_pton(socket.AF_INET6, "2001:db8::2") + bytes(16)
     other = Proxied(node, V2 + b"\x21\x21\0\x24" + addresses + b"\x12\x67\x01\xbb")
     lock_out(job)
+    use_up_reserve(job)
     assert sign_in(job, right, {"X-Forwarded-For": "192.0.2.2"}) == 429  # a client's word
     # A proxy that forwards TCP does not know these headers, so a nameless client may not use them either.
     assert sign_in(Proxied(node, b"PROXY UNKNOWN\r\n"), WRONG, {"X-Forwarded-For": "192.0.2.3"}) == 401

@@ -120,6 +120,14 @@ def site(request, shared):
 # --- passwords ---
 
 
+def test_a_password_in_the_name_field_is_not_recorded(site):
+    site.configure()
+    typed = "typed-into-the-wrong-field"
+    assert site.basic(typed).status == 401
+    wait_until("the audit row", lambda: "matches this user name" in str(site.admin.must("GET", "/audit")))
+    assert typed not in str(site.admin.must("GET", "/audit")) + site.node.log().decode()
+
+
 def test_the_first_request_creates_the_user(site):
     site.slapd.group("builders", site.slapd.person("Ann", mail="ann@example.org"))
     roles = {"CN=Builders, OU=Groups, DC=Example, DC=Org": "dev", f"cn=builders,{BASE}": "ops"}

@@ -3,6 +3,7 @@
 Okta's authentication API is a small fake (the real one can't be had) in front of the real provider's token
 endpoint."""
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -134,11 +135,20 @@ def test_priority_and_switches(world):
 
 def test_throttled(world):
     """Guessing is as dear as it is with local users, and providers are spared it."""
-    answers = [world.sign_in(1, "target", "wrong") for _ in range(13)]
+    answers = [world.sign_in(1, "target", "wrong") for _ in range(10)]
+    with ThreadPoolExecutor(8) as pool:  # The reserve answers slowly.
+        answers += pool.map(lambda _: world.sign_in(1, "target", "wrong"), range(8))
     assert [r.status for r in answers[:9]] == [401] * 9 and answers[-1].status == 429
     assert int(answers[-1].headers["Retry-After"]) > 0
-    assert len(world.provider.asked()) <= 24
+    assert len(world.provider.asked()) <= 36
     assert world.sign_in(1, "target").status == 429
+
+
+def test_a_password_in_the_name_field_is_not_recorded(world):
+    typed = "typed-into-the-wrong-field"
+    assert world.sign_in(2, typed, "wrong").status == 401
+    wait_until("the audit row", lambda: "(unknown user)" in str(world.admin.must("GET", "/audit")))
+    assert typed not in str(world.admin.must("GET", "/audit")) + world.cluster.node(2).log().decode()
 
 
 def test_disabled_user(world):

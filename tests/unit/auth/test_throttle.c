@@ -115,6 +115,34 @@ static void throttle_is_fair_between_addresses(void **state)
     throttle_free(t);
 }
 
+/* One client and one password get only a part of a user's reserve, and forged clients cannot exceed it. */
+static void throttle_shares_the_reserve(void **state)
+{
+    struct throttle *t = throttle_new(fake_now);
+    struct attempt_origin job = { .user = "joe", .address = "10.0.0.1", .forwarded_for = "", .guess = "old" };
+    char client[16];
+    int passed = 0;
+
+    for (int i = 0; i < 20; i++)
+        passed += throttle_take_reserve(t, &job);
+    assert_int_equal(passed, 3);
+    job.guess = NULL;
+    for (int i = 0; i < 20; i++)
+        passed += throttle_take_reserve(t, &job);
+    assert_int_equal(passed, 6);
+    job.forwarded_for = client;
+    for (int i = 0; i < 20; i++) {
+        snprintf(client, sizeof client, "192.0.2.%d", i);
+        passed += throttle_take_reserve(t, &job);
+    }
+    assert_int_equal(passed, 10);
+    throttle_give_back_reserve(t, &job);
+    assert_true(throttle_take_reserve(t, &job));
+    job.user = "ann";
+    assert_true(throttle_take_reserve(t, &job));
+    throttle_free(t);
+}
+
 /* A single bucket tells what is left, and fills within its own time. */
 static void throttle_takes_from_one_bucket(void **state)
 {
@@ -158,6 +186,7 @@ int main(void)
         cmocka_unit_test(throttle_sees_one_ipv6_network),
         cmocka_unit_test(throttle_bounds_larger_ipv6_networks),
         cmocka_unit_test(throttle_is_fair_between_addresses),
+        cmocka_unit_test(throttle_shares_the_reserve),
         cmocka_unit_test(throttle_takes_from_one_bucket),
         cmocka_unit_test(throttle_keeps_the_worst),
     };

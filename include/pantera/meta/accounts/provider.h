@@ -44,8 +44,16 @@ json_t *provider_groups_of_user(struct meta_reader *r, const char *user);
 const char *provider_admitting(struct meta_reader *r, struct arena *a, const char *user,
                                const char *preferred);
 
-/* When the user must sign in with a provider again, because of its `reauthenticate-after`; 0: never. */
-int64_t sign_in_due_ms(struct meta_reader *r, const char *user);
+/* When a user must sign in with a provider again, because of its `reauthenticate-after`. */
+#define REAUTHENTICATE_NEVER "never"
+struct sign_in_deadline {
+    int64_t due_ms;    /* 0: never */
+    int64_t notice_ms; /* when the warnings begin */
+};
+struct sign_in_deadline sign_in_deadline_of(struct meta_reader *r, const char *user);
+/* The names of the enabled users whose tokens depend on a provider. It reads every user, so call it on the
+ * pool. The arena owns the array. */
+json_t *provider_dependent_users(struct meta_reader *r, struct arena *a);
 
 /* An identity of an issuer and its user. */
 struct provider_link {

@@ -42,6 +42,7 @@ const char *token_owner_find(struct meta_reader *r, struct arena *a, const char 
 void token_list(struct meta_reader *r, struct arena *a, const char *user, const char *type,
                 struct token **ret, unsigned *ret_count);
 #define TOKEN_USE_STEP_MS (10ll * 60 * 1000)
+#define SCOPE_PACKAGES "packages" /* in a row, not in a token: struct principal, is_for_packages */
 struct token_use {
     const char *scope; /* "": not limited; NULL: not known */
     int64_t used_ms;   /* 0: no use is recorded */

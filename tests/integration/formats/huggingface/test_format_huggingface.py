@@ -61,8 +61,8 @@ def error_of(function, *arguments, **keywords):
 card = dict(path_or_fileobj=b"# A model", path_in_repo="README.md", repo_id="acme/lib")
 file, writer = ("acme/lib", "README.md"), os.environ["WRITER"]
 upload_file(**card, token=writer)
-assert "Invalid or expired token" in error_of(upload_file, **card, token="wrong")
-assert "Invalid or expired token" in error_of(hf_hub_download, *file, token="wrong")
+assert "Invalid token" in error_of(upload_file, **card, token="wrong")
+assert "Invalid token" in error_of(hf_hub_download, *file, token="wrong")
 assert "no permission" in error_of(hf_hub_download, *file, token=writer)
 for repo in (os.environ["HIDDEN"], "missing"):
     endpoint = os.path.dirname(os.environ["HF_ENDPOINT"]) + "/" + repo

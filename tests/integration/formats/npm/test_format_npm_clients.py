@@ -31,7 +31,7 @@ MORE = {
 # What each says of a wrong token when it installs, and when it publishes.
 WRONG = {
     "pnpm": ("Unauthorized", "Unauthorized"),
-    "yarn": ("Invalid or expired token", "Invalid or expired token"),
+    "yarn": ("Invalid token", "Invalid token"),
     "berry": ("Invalid authentication", "Invalid authentication"),
     "bun": ("401", "unable to authenticate"),
 }
