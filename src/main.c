@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "pantera/api.h"
+#include "pantera/auth/access.h"
 #include "pantera/auth/directory.h"
 #include "pantera/auth/loss.h"
 #include "pantera/base/clock.h"
@@ -29,6 +30,7 @@
 #include "pantera/format.h"
 #include "pantera/http/tls.h"
 #include "pantera/jobs.h"
+#include "pantera/meta/artifacts/package_owner.h"
 #include "pantera/meta/backup.h"
 #include "pantera/jobs/backups.h"
 #include "pantera/packages/rebuild.h"
@@ -633,6 +635,7 @@ static void formats_connect(void)
 static void meta_connect(void)
 {
     meta_set_hidden(roles_hidden);
+    meta_set_may_delete(roles_may_delete);
     meta_set_rights_lost(grants_are_lost);
     formats_connect();
 }

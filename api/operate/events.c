@@ -15,12 +15,14 @@
 #include "api/artifacts/artifacts.h"
 #include "api/hosting/hooks.h"
 #include "api/internal.h"
+#include "pantera/auth/access.h"
 #include "pantera/base/buf.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/accounts/name_uses.h"
 #include "pantera/registry/reach.h"
 
 enum { FEED = 4096, ROWS = 500, LOOK_MS = 50, QUIET_MS = 15000, SLOW_MS = 15000 };
@@ -356,7 +358,20 @@ static json_t *event_part(struct http_request *req, const struct event *e, const
     return event;
 }
 
-/* Roles grant rights on names, and a name can pass to another repository. So an event is for the readers of
+static bool could_read_deleted(struct http_request *req, const char *name)
+{
+    struct meta_reader *r = worker_of(req)->reader;
+    struct arena a;
+
+    arena_init(&a);
+    const struct principal *before =
+        principal_for_deleted(r, &a, req->principal, deleted_namesake(r, name), name);
+    bool could_read = may_part(before, name, REPO_READ);
+    arena_release(&a);
+    return could_read;
+}
+
+/* A name can pass to another repository. So an event is for the readers of
  * its own repository, whatever that is called today. Readers of the old name only hear that it has ended. */
 static bool may_hear_of_repository(struct http_request *req, struct event *e, json_t **ret_part)
 {
@@ -365,7 +380,9 @@ static bool may_hear_of_repository(struct http_request *req, struct event *e, js
     if (may_repo_any(p, REPO_READ) || (e->ends_name && may_part(p, e->repo, REPO_READ)))
         return true;
     const char *name = repository_now(worker_of(req), e);
-    if (!name || !may_part(p, name, REPO_READ))
+    if (!name)
+        return e->ends_name && could_read_deleted(req, e->repo);
+    if (!may_part(p, name, REPO_READ))
         return false;
     if (may_repo(p, name, REPO_READ))
         return true;

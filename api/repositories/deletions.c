@@ -20,6 +20,7 @@
 #include "api/repositories/group_names.h"
 #include "api/repositories/repositories.h"
 #include "api/repositories/shared_parts.h"
+#include "pantera/auth/access.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
@@ -32,13 +33,21 @@ enum { DELETIONS_PER_PAGE = 100, FILES_PER_PAGE = 500 };
 
 /* --- permissions --- */
 
-/* Permissions go by name, and the name of a deleted repository may now be another team's. So seeing a deleted
- * repository also needs the permission that deleting it did. Its earlier deletions return with it. */
-static bool may_see_deletion(const struct principal *p, const struct deletion *d)
+/* The grants of a deleted repository are dormant, and its name may now be another team's. */
+static const struct principal *principal_before(struct http_request *req, const struct deletion *d)
 {
-    if (!d->has_repository && !(d->is_of_repository && may(p, PERM_REPO_REMOVE)))
-        return false;
-    return may_repo(p, d->repository, REPO_READ);
+    return principal_for_deleted(worker_of(req)->reader, &req->arena, req->principal, d->repo_id,
+                                 d->repository);
+}
+
+/* Seeing a deleted repository also needs the permission that deleting it did. Its earlier deletions return
+ * with it. */
+static bool may_see_deletion(struct http_request *req, const struct deletion *d)
+{
+    if (d->has_repository)
+        return may_repo(req->principal, d->repository, REPO_READ);
+    return d->is_of_repository && may(req->principal, PERM_REPO_REMOVE) &&
+           may_repo(principal_before(req, d), d->repository, REPO_READ);
 }
 
 /* These return false if the error has been sent. */
@@ -51,10 +60,10 @@ static bool deletion_find(struct http_request *req, struct deletion *ret)
     struct why why;
 
     bool found = api_number(req->params[0], &id) && deletion_get(r, &req->arena, id, ret) == OK;
-    if (found && may_see_deletion(req->principal, ret))
+    if (found && may_see_deletion(req, ret))
         return true;
     if (found && deletion_get(r, &req->arena, deleted_repository_deletion(r, ret->repo_id), &whole) == OK &&
-        may_see_deletion(req->principal, &whole))
+        may_see_deletion(req, &whole))
         fail(&why, ERR_NOT_FOUND,
              "the repository of deletion %lld has been deleted too; undo or purge deletion %lld",
              (long long)id, (long long)whole.id);
@@ -161,7 +170,7 @@ static json_t *visible_json(struct http_request *req, const struct deletion *row
     json_t *items = json_array();
 
     for (unsigned i = 0; i < count; i++)
-        if (may_see_deletion(req->principal, &rows[i]))
+        if (may_see_deletion(req, &rows[i]))
             json_array_append_new(items, deletion_json(req, &rows[i]));
     return items;
 }
@@ -420,10 +429,10 @@ static enum err name_check(struct http_request *req, const struct deletion *d, c
 
     if (e != OK)
         return e;
-    if (!may_repo(req->principal, name, REPO_WRITE))
+    const struct principal *caller = principal_before(req, d);
+    if (!may_repo(caller, name, REPO_WRITE))
         return fail(why, ERR_FORBIDDEN, "permission denied: restoring '%.100s' requires 'write' on it", name);
-    if (strcmp(name, d->repository) != 0 &&
-        grants_cover_rename(req->principal, d->repository, name, why) != OK)
+    if (strcmp(name, d->repository) != 0 && grants_cover_rename(caller, d->repository, name, why) != OK)
         return ERR_FORBIDDEN;
     if (registry_repo(worker_of(req)->registry, name))
         return fail(why, ERR_CONFLICT,

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "api/internal.h"
+#include "api/repositories/grants.h"
 #include "api/repositories/remotes.h"
 #include "api/repositories/repositories.h"
 #include "pantera/api/quickstart.h"
@@ -13,6 +14,7 @@
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/format/clients.h"
+#include "pantera/meta/accounts/name_uses.h"
 #include "pantera/meta/repositories/preset.h"
 #include "pantera/sign/distributions.h"
 #include "pantera/worker/address.h"
@@ -22,7 +24,7 @@ struct quickstart { /* in the request's arena */
     const char *group, *hosted, *proxy, *storage;
     json_t *remotes; /* NULL: the proxy exists, and the request names no upstream */
     json_t *report;  /* of the test of the remotes */
-    bool force, trusts_http, has_proxy;
+    bool force, trusts_http, has_proxy, revives_grants;
 };
 
 static const char *default_name(struct arena *a, const struct format *format)
@@ -65,7 +67,10 @@ static enum err names_check(struct http_request *req, const struct quickstart *q
         enum err e = repo_name_check(names[i], why);
         if (e)
             return e;
-        if (!may_repo(req->principal, names[i], REPO_READ))
+        bool revives = q->revives_grants && deleted_namesake(worker_of(req)->reader, names[i]);
+        if (revives && revival_check(req, names[i], why) != OK)
+            return ERR_FORBIDDEN;
+        if (!revives && !may_repo(req->principal, names[i], REPO_READ))
             return fail(why, ERR_FORBIDDEN, "permission denied: your roles don't grant 'read' on '%.100s'",
                         names[i]);
     }
@@ -120,6 +125,7 @@ static enum err quickstart_read(struct http_request *req, json_t *body, struct q
     q->remotes = json_object_get(body, "remotes");
     q->force = json_is_true(json_object_get(body, "force"));
     q->trusts_http = json_flag_at(body, "trust_http");
+    q->revives_grants = json_flag_at(body, "revive_grants");
     q->has_proxy = repository_get(worker_of(req)->reader, a, q->proxy, &proxy) == OK;
     if (q->trusts_http && !q->format->rules.signs_again)
         return fail_input(why, "trust_http", "'trust_http' has no effect for %s", q->format->name);
@@ -154,9 +160,14 @@ static json_t *put_args(struct http_request *req, const char *name, const char *
     const char *type = arena_printf(&req->arena, "%s%s", q->format->name, kind);
 
     json_object_set_new(repo, "type", json_string(type));
-    return json_pack("{s:s, s:s, s:O?, s:{s:o}, s:s, s:s}", "name", name, "type", type, "storage",
-                     json_object_get(repo, "storage"), "config", "repo", repo, "by", principal_of(req)->name,
-                     "expect", "create");
+    json_t *args = json_pack("{s:s, s:s, s:O?, s:{s:o}, s:s, s:s}", "name", name, "type", type, "storage",
+                             json_object_get(repo, "storage"), "config", "repo", repo, "by",
+                             principal_of(req)->name, "expect", "create");
+    if (q->revives_grants)
+        revival_add(req, args);
+    else
+        advise_earlier_grants(req, name);
+    return args;
 }
 
 static void create(struct http_request *req)
@@ -169,9 +180,9 @@ static void create(struct http_request *req)
     if (q->trusts_http)
         json_object_set_new(proxy, "trust_http", json_true());
     api_propose(req, "repo.quickstart",
-                json_pack("{s:s, s:[o, o, o]}", "name", q->group, "puts",
-                          put_args(req, q->hosted, "", hosted), put_args(req, q->proxy, "-proxy", proxy),
-                          put_args(req, q->group, "-group", group)),
+                json_pack("{s:s, s:b, s:[o, o, o]}", "name", q->group, "by_administrator",
+                          may_everything(req->principal), "puts", put_args(req, q->hosted, "", hosted),
+                          put_args(req, q->proxy, "-proxy", proxy), put_args(req, q->group, "-group", group)),
                 on_created);
 }
 

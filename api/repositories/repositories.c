@@ -22,6 +22,7 @@
 #include "api/hosting/hooks.h"
 #include "api/config/plan.h"
 #include "api/internal.h"
+#include "api/repositories/grants.h"
 #include "api/repositories/remotes.h"
 #include "api/repositories/repositories.h"
 #include "pantera/sign/verify.h"
@@ -272,7 +273,12 @@ static void put_body(struct http_request *req, json_t *body)
         e = repository_body_check(&req->arena, body, &type, &why);
     if (e == OK)
         e = type_change_check(req, type, &why);
-    if (e && !is_emptied_group(req, body)) {
+    if (e && is_emptied_group(req, body))
+        e = OK;
+    bool revives = json_flag_at(req->call->query, "revive_grants");
+    if (e == OK && revives)
+        e = revival_check(req, req->params[0], &why);
+    if (e) {
         reply_fail(req, e, &why);
         return;
     }
@@ -286,6 +292,10 @@ static void put_body(struct http_request *req, json_t *body)
                      "expect", put->expect);
     if (put->based_on)
         json_object_set_new(args, "based_on", json_string(put->based_on));
+    if (revives)
+        revival_add(req, args);
+    else
+        advise_earlier_grants(req, req->params[0]);
     put->args = json_in(&req->arena, args);
     advise_retention(req, put->repo, put_propose);
 }
@@ -392,9 +402,11 @@ static enum err rename_check(struct http_request *req, const char *name, const c
         return ERR_CONFLICT;
     if (may_repo(req->principal, new_name, REPO_WRITE) || repository_get(r, &req->arena, name, &row) != OK)
         return OK;
-    if (repository_get(r, &req->arena, new_name, &row) == OK)
+    if (repository_get(r, &req->arena, new_name, &(struct repository_row){ 0 }) == OK)
         return fail(why, ERR_CONFLICT, "Repository '%.100s' already exists", new_name);
-    if (name_was_given_up(r, new_name, NULL))
+    bool takes_it_back =
+        name_last_holder(r, new_name) == row.id && may_repo(req->principal, name, REPO_WRITE);
+    if (!takes_it_back && name_was_given_up(r, new_name, NULL))
         return fail(why, ERR_FORBIDDEN,
                     "'%.100s' was the name of another repository, and clients may still use it. To reuse the "
                     "name, you need 'write' permission on it",
@@ -402,23 +414,34 @@ static enum err rename_check(struct http_request *req, const char *name, const c
     return OK;
 }
 
-static void name_uses_warn(struct http_request *req, const char *name, const char *consequence)
+static const char *name_uses_text(struct http_request *req, const char *name)
 {
-    struct name_uses uses = name_uses_find(worker_of(req)->reader, &req->arena, name, clock_wall_ms());
-    size_t roles = json_array_size(uses.roles), trust_rules = json_array_size(uses.trust_rules),
-           tokens = json_array_size(uses.tokens);
-
-    if (roles || trust_rules || tokens)
-        reply_warn(req, "permissions on '%s' %s (roles: %zu, trust rules: %zu, limited tokens: %zu)", name,
-                   consequence, roles, trust_rules, tokens);
+    return uses_text(req, name_uses_find(worker_of(req)->reader, &req->arena, name, clock_wall_ms()));
 }
 
 static void renamed(struct http_request *req, json_t *result)
 {
-    name_uses_warn(req, req->params[0],
-                   "are not renamed, and will apply to the next repository with that name");
-    name_uses_warn(req, json_string_at(req->call->body, "new_name"), "now apply to this repository");
+    const char *left = json_flag_at(result, "grants_follow") ? NULL : name_uses_text(req, req->params[0]);
+
+    if (left)
+        reply_warn(req, "until the upgrade is finalized, grants keep the old name '%s'. This affects %s",
+                   req->params[0], left);
     api_done_200(req, result);
+}
+
+void repositories_move_preview(struct http_request *req)
+{
+    struct repository_row row;
+    json_t *role;
+    size_t i;
+
+    if (!api_repository(req, req->params[0], &row))
+        return;
+    json_t *uses = name_uses_find(worker_of(req)->reader, &req->arena, row.name, clock_wall_ms());
+    if (may(req->principal, PERM_USER_READ))
+        json_array_foreach (json_object_get(uses, "roles"), i, role)
+            role_users_add(req, role, json_get_text(role, "name"));
+    reply_json(req, 200, json_incref(uses_hide(req, uses)));
 }
 
 void repositories_move(struct http_request *req)
@@ -429,11 +452,16 @@ void repositories_move(struct http_request *req)
 
     /* The operation answers for a repository that the caller may not read as for a missing one. */
     enum err e = may_repo(p, name, REPO_READ) ? rename_check(req, name, new_name, &why) : OK;
-    if (e)
+    if (e) {
         reply_refuse(req, e, &why);
-    else
-        api_propose(req, "repo.move",
-                    json_pack("{s:s, s:s, s:s}", "name", name, "new_name", new_name, "by", p->name), renamed);
+        return;
+    }
+    const char *in_advance = strcmp(name, new_name) != 0 ? name_uses_text(req, new_name) : NULL;
+    if (in_advance)
+        reply_warn(req, "access to '%s' has already been granted, and now applies to this repository: %s",
+                   new_name, in_advance);
+    api_propose(req, "repo.move",
+                json_pack("{s:s, s:s, s:s}", "name", name, "new_name", new_name, "by", p->name), renamed);
 }
 
 /* --- members --- */

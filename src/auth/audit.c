@@ -46,6 +46,8 @@ json_t *audit_envelope(const struct http_request *req)
     if (p) {
         struct revocable revocable = principal_revocable(p);
         json_object_set_new(envelope, "credential", revocable_json(&revocable));
+        if (p->scope)
+            json_object_set_new(envelope, "scope", json_string(p->scope));
     }
     return envelope;
 }

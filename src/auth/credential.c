@@ -7,6 +7,7 @@
 #include "pantera/base/cache.h"
 #include "pantera/base/digest.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/accounts/token_limit.h"
 #include "src/auth/internal.h"
 
 struct credential *credential_new(const char *user, const char *context, const char *token_id,
@@ -22,8 +23,21 @@ struct credential *credential_new(const char *user, const char *context, const c
     if (token_id)
         n->principal.token_id = memcpy(n->text + u + c, token_id, t);
     if (scope)
-        n->principal.scope = memcpy(n->text + u + c + t, scope, s);
+        n->principal.scope = n->pinned_scope = memcpy(n->text + u + c + t, scope, s);
     return n;
+}
+
+void credential_resolve_scope(struct auth *a, struct credential *c)
+{
+    struct arena arena;
+
+    if (!c->pinned_scope)
+        return;
+    arena_init(&arena);
+    free(c->resolved_scope);
+    c->principal.scope = c->resolved_scope = strdup(scope_resolve(a->o.reader, &arena, c->pinned_scope));
+    check(c->resolved_scope != NULL);
+    arena_release(&arena);
 }
 
 void credential_unref(struct credential *c)
@@ -31,6 +45,7 @@ void credential_unref(struct credential *c)
     if (!c || --c->refs)
         return;
     identity_unref(c->identity);
+    free(c->resolved_scope);
     free(c->encoded);
     free(c);
 }

@@ -68,6 +68,7 @@ enum err credential_renew(struct auth *a, struct credential *c, struct why *why)
     identity_unref(c->identity);
     c->identity = i;
     p->grants = i->grants;
+    credential_resolve_scope(a, c);
     p->anonymous = i->anonymous;
     p->must_change_password = i->must_change;
     p->second_factor = i->second_factor;
@@ -171,7 +172,7 @@ static enum err token_prove(struct auth *a, struct http_request *req, const char
 static struct credential *credential_copy(const struct credential *c)
 {
     struct credential *n =
-        credential_new(c->principal.name, c->principal.context, c->principal.token_id, c->principal.scope);
+        credential_new(c->principal.name, c->principal.context, c->principal.token_id, c->pinned_scope);
     memcpy(n->key, c->key, 32);
     n->principal.via = c->principal.via;
     n->principal.is_for_packages = c->principal.is_for_packages;

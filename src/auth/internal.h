@@ -155,7 +155,9 @@ struct credential {
     unsigned refs;
     unsigned char key[32];
     uint64_t used;              /* auth.clock at the last use, for eviction */
-    struct principal principal; /* name, context, token_id and scope point to `text` */
+    struct principal principal; /* name, context and token_id point to `text` */
+    const char *pinned_scope;   /* as it was issued (meta/accounts/token_limit.h); in `text` */
+    char *resolved_scope;       /* the same with today's names, for the principal */
     struct identity *identity;
     char kid[64];
     int64_t expires_ms;
@@ -169,6 +171,7 @@ struct credential {
 };
 struct credential *credential_new(const char *user, const char *context, const char *token_id,
                                   const char *scope);
+void credential_resolve_scope(struct auth *a, struct credential *c);
 void credential_unref(struct credential *c);
 enum { CREDENTIAL_SETS = 2048, CREDENTIAL_WAYS = 4, IDENTITY_SETS = 1024, IDENTITY_WAYS = 4 };
 enum { RECENT_TOKENS = 512, RECENT_TOKEN_BYTES = 1024 };

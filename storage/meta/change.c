@@ -39,6 +39,8 @@ static const struct watched {
     { "token_end", GEN_USER, FIRST_TEXT },
     { "role", GEN_USER, USERS_OF_ROLE },
     { "setting", GEN_POLICY, WHOLE },
+    { "former_name", GEN_POLICY, WHOLE }, /* these two: the limits of tokens */
+    { "deleted_repository", GEN_POLICY, WHOLE },
     { "signing_key", GEN_POLICY, WHOLE },
     { "repository", GEN_REPO, WHOLE },
     { "storage_alias", GEN_REPO, WHOLE },
@@ -77,7 +79,7 @@ static const struct watched {
     UNCACHED("advisory_relation"), UNCACHED("advisory_match"),
     UNCACHED("audit"), UNCACHED("audit_anchor"), UNCACHED("counter"), UNCACHED("deleted_artifact"),
     UNCACHED("deletion"), UNCACHED("deletion_file"), UNCACHED("deletion_usage"), UNCACHED("deleted_review"),
-    UNCACHED("deleted_repository"), UNCACHED("deletion_store"), UNCACHED("overwritten_file"),
+    UNCACHED("deletion_store"), UNCACHED("overwritten_file"),
     UNCACHED("store_shortage"),
     UNCACHED("audit_change"), UNCACHED("kept_campaign_label"), UNCACHED("scim_user"),
     UNCACHED("scim_disabled"),
@@ -102,6 +104,7 @@ static const struct watched {
     UNCACHED("served_entry"), /* It matters only once upstream's index has changed. */
     UNCACHED("evicted_file"), /* It changes only together with `artifact` or `upstream_purge`. */
     UNCACHED("document_tail"), /* It changes only together with the document's row of `artifact`. */
+    UNCACHED("dormant_grant"), UNCACHED("package_owner"),
     UNCACHED("pin"), UNCACHED("shared_name"),
     UNCACHED("tag_change"),
     UNCACHED("package_summary"),

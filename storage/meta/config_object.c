@@ -197,6 +197,11 @@ void marks_rename(struct txn *t, const char *name, const char *new_name)
                   name, new_name) == OK);
 }
 
+bool object_is_managed(struct txn *t, const char *kind, const char *name)
+{
+    return kind_find(kind)->name && object_read(t, &t->arena, kind, name).source;
+}
+
 enum err op_object_mark(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *kind = json_get_text(args, "kind");

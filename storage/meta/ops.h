@@ -30,5 +30,6 @@ static inline int64_t arg_int(const json_t *args, const char *name, int64_t othe
 bool txn_is_preview(const struct txn *t); /* draft.c */
 /* config_object.c: a renamed repository and its own storages keep their marks. */
 void marks_rename(struct txn *t, const char *name, const char *new_name);
+bool object_is_managed(struct txn *t, const char *kind, const char *name); /* by a configuration file */
 
 #endif

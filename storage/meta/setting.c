@@ -8,6 +8,7 @@
 
 #include "pantera/base/gen.h"
 #include "pantera/base/text.h"
+#include "storage/meta/accounts/repo_grants.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/internal.h"
 #include "storage/meta/ops.h"
@@ -96,6 +97,8 @@ enum err op_setting_merge(struct txn *t, const json_t *args, json_t **ret_result
         value = json_object();
     }
     json_object_foreach (patch, key, item) {
+        if (strcmp(name, COMPONENTS_SETTING) == 0)
+            dormant_grants_drop(t, HOLDER_COMPONENT, key);
         if (json_is_null(item))
             (void)json_object_del(value, key);
         else

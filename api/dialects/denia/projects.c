@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "api/dialects/denia/denia.h"
+#include "api/repositories/grants.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 
@@ -24,17 +25,18 @@ static enum project_level level_of(struct http_request *req, const char *project
     for (unsigned i = 0; i < count; i++)
         if (strcmp(in[i].project, project) == 0)
             return in[i].level;
-    return PROJECT_VIEWER; /* another role grants reading */
+    return PROJECT_NOBODY; /* even if another role lets the caller pull its images */
 }
 
 bool denia_project(struct http_request *req, enum project_level need, struct repository_row *ret)
 {
     const char *name = req->params[0];
     struct why why;
-    if (!name_valid(name) || repository_get(worker_of(req)->reader, &req->arena, name, ret) ||
+    enum project_level level = level_of(req, name);
+    if (level == PROJECT_NOBODY || repository_get(worker_of(req)->reader, &req->arena, name, ret) ||
         strcmp(ret->type, denia_type(req, false)) != 0 || !may_repo(req->principal, name, REPO_READ))
         reply_refuse(req, fail(&why, ERR_NOT_FOUND, "project '%.100s' not found", name), &why);
-    else if (level_of(req, name) < need)
+    else if (level < need)
         reply_refuse(req,
                      fail(&why, ERR_FORBIDDEN, "this action requires the role '%s' in the project",
                           project_levels[need]),
@@ -49,6 +51,7 @@ void denia_repo_put(struct http_request *req, const char *name, json_t *repo, co
 {
     json_t *type = json_incref(json_object_get(repo, "type"));
     json_t *storage = json_incref(json_object_get(repo, "storage"));
+    advise_earlier_grants(req, name);
     api_propose(req, "repo.put",
                 json_pack("{s:s, s:o, s:o?, s:{s:o}, s:s, s:s, s:s*}", "name", name, "type", type, "storage",
                           storage, "config", "repo", repo, "by", principal_of(req)->name, "expect", expect,
@@ -81,7 +84,8 @@ struct listing {
 static void list_add(const char *name, const char *type, void *arg)
 {
     struct listing *l = arg;
-    if (strcmp(type, l->type) != 0 || !may_repo(l->req->principal, name, REPO_READ))
+    if (strcmp(type, l->type) != 0 || !may_repo(l->req->principal, name, REPO_READ) ||
+        level_of(l->req, name) == PROJECT_NOBODY)
         return;
     if (l->total >= l->first && l->count < l->size)
         l->names[l->count++] = arena_strdup(&l->req->arena, name);

@@ -88,7 +88,6 @@ void packyard_components_put(struct http_request *req)
     api_body(req, put);
 }
 
-/* Its keys stay in the list, and open nothing. */
 /* A key belongs to the name of its component. So the keys are revoked before the component is deleted;
  * otherwise they would open the next component with that name. */
 struct deletion {
@@ -101,6 +100,9 @@ static void deletion_step(struct http_request *req, enum err e, const struct why
 {
     struct deletion *d = arg;
     const char *name = req->params[0];
+    if (d->left == 0) /* One list may not have all keys. */
+        token_list(worker_of(req)->reader, &req->arena, arena_printf(&req->arena, COMPONENT_OWNER "%s", name),
+                   "api", &d->keys, &d->left);
     if (e && e != ERR_NOT_FOUND) /* NOT_FOUND: another request has just revoked the key */
         reply_fail(req, e, why);
     else if (d->left > 0)
@@ -123,8 +125,5 @@ void packyard_components_delete(struct http_request *req)
         packyard_refuse(req, 404, "COMPONENT_NOT_FOUND", NULL, "component '%.100s' not found", name);
         return;
     }
-    struct deletion *d = arena_alloc(a, sizeof *d);
-    token_list(worker_of(req)->reader, a, arena_printf(a, COMPONENT_OWNER "%s", name), "api", &d->keys,
-               &d->left);
-    deletion_step(req, OK, NULL, NULL, d);
+    deletion_step(req, OK, NULL, NULL, arena_alloc(a, sizeof(struct deletion)));
 }

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// The tab that says who can use a repository: each role with its rights and its users.
+// The tab that says who can use a repository: roles with their users, trust rules and components.
 import {get} from '../../api.js';
-import {repositoryUrl, tag} from '../../components.js';
+import {carefully, repositoryUrl, tag} from '../../components.js';
 import {h} from '../../dom.js';
 import {number, t} from '../../texts.js';
 import {card, notice} from '../../ui/parts.js';
 import {sortableTable} from '../../ui/table.js';
 import {repositoryApi, repositoryScreen} from '../repositories/frame.js';
+import {holderLines} from '../repositories/names.js';
 
 import {roleUrl, userUrl} from './links.js';
 
@@ -44,11 +45,48 @@ function holders({name, everybody, users, user_count: count}) {
           h('a', {href: roleUrl(name)}, t('access.more', {n: number(count - users.length)})));
 }
 
+/** @type {(rules: Json[], components: Json[]) => Content} */
+function otherWays(rules, components) {
+  const items = [
+    ...rules.map((rule) => ({
+                   ...rule,
+                   title: rule.name ? t('rename.trust rule', {name: rule.name}) : t('access.hidden rule'),
+                   callers: t('access.jobs'),
+                 })),
+    ...components.map((component) => ({
+                        ...component,
+                        title: component.name ? t('rename.component', {name: component.name}) :
+                                                t('access.hidden component'),
+                        callers: t(component.everybody ? 'access.everybody' : 'access.keys'),
+                      })),
+  ];
+  /** @type {import('../../ui/table.js').Column[]} */
+  const columns = [
+    {title: t('access.granted by'), sort: (item) => item.title, cell: (item) => item.title},
+    {title: t('access.rights'), sort: (item) => item.actions.length, cell: rights},
+    {title: t('access.for'), sort: (item) => item.callers, cell: (item) => item.callers},
+  ];
+  const title = t('access.other ways');
+  return items.length > 0 &&
+      card({title, lead: t('access.about other ways')}, sortableTable({label: title, columns, items}));
+}
+
+/** @type {(name: string, dormant: Json, reader: Reader) => Content} */
+function dormantGrants(name, dormant, reader) {
+  const lines = holderLines(dormant);
+  const revive = () => reader.send('PATCH', `${repositoryApi(name)}?revive_grants=true`, {});
+  const actions = reader.may('api_admin_permissions', 'admin') &&
+      carefully(t('access.revive'), t('access.ask revive', {name}), revive);
+  return lines.length > 0 &&
+      card({title: t('access.dormant'), lead: t('access.about dormant'), actions},
+           h('ul', null, lines.map((line) => h('li', null, line))));
+}
+
 /** @type {ScreenMaker} */
 export async function access([name], query, reader) {
-  const [{repo}, {roles, hasMore}] =
+  const [{repo}, {roles, trust_rules: rules, components, dormant, hasMore}] =
       await Promise.all([get(repositoryApi(name)), get(`${repositoryApi(name)}/access`)]);
-  const isPublic = roles.some((/** @type {Json} */ role) => role.everybody);
+  const isPublic = [...roles, ...components].some((holder) => holder.everybody);
   /** @type {import('../../ui/table.js').Column[]} */
   const columns = [
     {
@@ -67,5 +105,6 @@ export async function access([name], query, reader) {
             title: t('access.who'),
             lead: t(isPublic ? 'access.about' : 'access.about private'),
           },
-          sortableTable({label: t('roles'), columns, items: roles})));
+          sortableTable({label: t('roles'), columns, items: roles})),
+      otherWays(rules, components), dormantGrants(name, dormant, reader));
 }

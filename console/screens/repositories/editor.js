@@ -13,7 +13,7 @@ import {deletionHeaders, offerUndo} from '../deletions/undo.js';
 
 import {fieldsOf} from './fields.js';
 import {repositoryApi, repositoryScreen} from './frame.js';
-import {renameDialog} from './rename.js';
+import {renameDialog, reviveField} from './names.js';
 import {formatTiles, kindTiles} from './tiles.js';
 
 /** @type {ScreenMaker} */
@@ -23,8 +23,8 @@ export async function newRepository(_, query, reader) {
   let type = types.find((one) => one === query.get('type')) ?? 'npm';
   const place = h('div');
   /** @param {Json} value */
-  async function submit({name, ...repo}) {
-    await create(repositoryApi(name), {repo});
+  async function submit({name, revive_grants: revives, ...repo}) {
+    await create(repositoryApi(name) + (revives ? '?revive_grants=true' : ''), {repo});
     tell(t('saved'));
     await reader.go(repositoryUrl(name));
   }
@@ -38,7 +38,7 @@ export async function newRepository(_, query, reader) {
     if (place.isConnected) history.replaceState(null, '', `?type=${type}`);
     place.replaceChildren(form({
       manual: 'docs/reference/repository-settings.md',
-      fields: [{name: 'name', type: 'text', required: true, hint: t('about name')}, ...fields],
+      fields: [{name: 'name', type: 'text', required: true, hint: t('about name')}, ...fields, reviveField()],
       value: {type},
       replaces: place.querySelector('form'),
       label: t('create'),

@@ -12,6 +12,7 @@ import {formatBadge, KIND_ICONS} from '../../ui/formats.js';
 import {icon} from '../../ui/icons.js';
 import {card} from '../../ui/parts.js';
 
+import {reviveField} from './names.js';
 import {presetsFor, remotesWidget} from './remotes.js';
 import {formatTiles} from './tiles.js';
 
@@ -56,6 +57,7 @@ function quickstartForm({format, name, upstream_command: command}, offered, repl
     {name: 'remotes', widget: remotesWidget, single: true, format, presets, hint},
     {name: 'name', type: 'text', required: true, hint: t('about name')},
     {name: 'force', type: 'switch', default: false},
+    reviveField(),
   ];
   /** @param {Json} value */
   async function submit(value) {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds a role's rights with the guard's rules, so that pages can list a repository's users. Any thread. */
+/* Applies the guard's rules to other roles than those that the caller has now. Any thread. */
 #ifndef PANTERA_AUTH_ACCESS_H
 #define PANTERA_AUTH_ACCESS_H
 
@@ -10,5 +10,15 @@
 /* A new array with "read", "write" and "delete" as far as the role allows them in the whole repository. If it
  * has docker_repository_permissions there, the array also has "images". */
 json_t *role_actions(const struct role *role, const char *repo);
+
+struct principal;
+/* The principal with the permissions that it would have if a deleted repository were restored under its last
+ * name. Valid until the arena is released. */
+const struct principal *principal_for_deleted(struct meta_reader *r, struct arena *a,
+                                              const struct principal *p, int64_t deleted_id,
+                                              const char *name);
+/* The function for meta_set_may_delete. */
+bool roles_may_delete(const char *const *roles, unsigned role_count, const char *scope, const char *repo,
+                      const char *package);
 
 #endif

@@ -8,6 +8,7 @@
 #include "pantera/base/ids.h"
 #include "pantera/base/text.h"
 #include "pantera/http/tether.h"
+#include "pantera/meta/accounts/token_limit.h"
 #include "src/auth/internal.h"
 
 struct issue {
@@ -111,6 +112,7 @@ void auth_issue(struct auth *a, struct http_request *req, const struct principal
         /* Whole seconds, as in the token's claim, so that row and token expire together. */
         i->orders[n].expires_ms -= derived[n].expires_ms % 1000;
         const char *scope = scope_with_limits(&req->arena, derived[n].scope, p->scope);
+        scope = scope_pin(a->o.reader, &req->arena, scope);
         i->scopes[n] = scope ? strdup(scope) : NULL;
     }
     i->done = done;

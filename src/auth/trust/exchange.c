@@ -20,6 +20,7 @@
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/meta/accounts/token.h"
+#include "pantera/meta/accounts/token_limit.h"
 #include "pantera/worker.h"
 #include "src/auth/passwords/login.h"
 #include "src/auth/trust/trust.h"
@@ -60,7 +61,8 @@ static void guard_end(struct http_request *req, const struct exchange *x, enum e
     struct why invalid = { "" };
 
     if (!e) {
-        c = credential_new(x->account.name, PROVIDER_SERVICE, x->order.id, x->order.scope);
+        c = credential_new(x->account.name, PROVIDER_SERVICE, x->order.id,
+                           scope_pin(a->o.reader, &req->arena, x->order.scope));
         credential_key(a, x->asked.token, strlen(x->asked.token), c->key);
         c->secret = true;
         c->chosen_for = x->fitting > 1 ? need_hash(&x->wanted) : 0;

@@ -137,15 +137,21 @@ static enum err claims_read(const struct rule_reader *r)
     return OK;
 }
 
+/* NULL: the rule is new. */
+static const json_t *stored_repositories(const struct rule_reader *r)
+{
+    struct trust_rule *stored;
+
+    if (!trust_rule_list(worker_of(r->req)->reader, r->arena, r->req->params[0], NULL, &stored))
+        return NULL;
+    return json_object_get(stored->config, "repositories");
+}
+
 /* True for a deleted repository that the stored rule names. The rule must stay savable. */
 static bool is_left_over(const struct rule_reader *r, const char *repo)
 {
-    struct meta_reader *reader = worker_of(r->req)->reader;
-    struct trust_rule *stored;
-
-    return repository_get(reader, r->arena, repo, &(struct repository_row){ 0 }) != OK &&
-           trust_rule_list(reader, r->arena, r->req->params[0], NULL, &stored) &&
-           json_object_get(json_object_get(stored->config, "repositories"), repo);
+    return repository_get(worker_of(r->req)->reader, r->arena, repo, &(struct repository_row){ 0 }) != OK &&
+           json_object_get(stored_repositories(r), repo);
 }
 
 enum err rule_scope_read(struct arena *a, const json_t *config, const char **ret, struct why *why)
@@ -189,6 +195,8 @@ static enum err repositories_read(const struct rule_reader *r, const struct prin
     json_array_foreach (given, i, actions)
         json_object_set_new(repositories, json_is_string(actions) ? json_string_value(actions) : "",
                             json_pack("[s, s]", "read", "write"));
+    if (json_object_size(repositories) == 0 && json_equal(repositories, stored_repositories(r)))
+        return OK; /* All of its repositories were deleted. */
     if (rule_scope_read(r->arena, r->config, &scope, r->why))
         return ERR_BAD_REQUEST;
     json_object_foreach (repositories, name, actions) {

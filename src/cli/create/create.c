@@ -150,6 +150,9 @@ static int save(struct cli *cli, struct cli_request request, json_t *repo, const
     /* After a test, the server's probe of the remotes would only repeat its warnings. */
     if (needs_test && remotes_test(cli, repo, existing))
         request.path = arena_printf(&cli->arena, "%s?probe=false", request.path);
+    if (cli_option(cli, "revive-grants"))
+        request.path = arena_printf(&cli->arena, "%s%crevive_grants=true", request.path,
+                                    strchr(request.path, '?') ? '&' : '?');
     request.text = json_text(&cli->arena, json_pack("{s:O}", "repo", repo));
     return cli_transfer(cli, request);
 }
@@ -263,7 +266,7 @@ int cli_repo_edit(struct cli *cli, int argc, char **argv)
     if (!keys)
         return CLI_USAGE;
     bool edits_lists = edits_members || cli_option(cli, "remote-key") || cli_option(cli, "allow-upstream");
-    if (json_object_size(keys) == 0 && !edits_lists) {
+    if (json_object_size(keys) == 0 && !edits_lists && !cli_option(cli, "revive-grants")) {
         cli_say("specify what to change, such as --set quota=10GB; see `pantera help repo edit`");
         return CLI_USAGE;
     }

@@ -103,6 +103,8 @@ static json_t *request_of(struct cli *cli, const char *format)
     if (!remotes && !preset && known && !proxy_exists(cli, name ? name : format) &&
         !upstream_find(cli, known, body))
         return NULL;
+    if (cli_option(cli, "revive-grants"))
+        json_object_set_new(body, "revive_grants", json_true());
     if (cli_option(cli, "trust-http"))
         json_object_set_new(body, "trust_http", json_true());
     else if (known && !cli_option(cli, "remote-key"))

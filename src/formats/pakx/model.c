@@ -28,7 +28,7 @@ static bool plan(struct rebuild *r)
 }
 
 /* The owner is known, because users register packages only under their own name. */
-json_t *pakx_registration_bare(struct arena *a, const char *package)
+static json_t *registration_bare(struct arena *a, const char *package)
 {
     return json_in(a, json_pack("{s:s%}", "publisher", package, strcspn(package, "/")));
 }
@@ -38,7 +38,7 @@ static enum err finish(struct rebuild *r, struct buf *document, struct why *why)
     const char *package = registered_package(r);
 
     (void)why;
-    return package ? json_write(document, pakx_registration_bare(&r->arena, package), 0) : OK;
+    return package ? json_write(document, registration_bare(&r->arena, package), 0) : OK;
 }
 
 const struct package_model pakx_model = {

@@ -13,6 +13,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/undated.h"
+#include "pantera/registry/package_owner.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/semver.h"
@@ -146,7 +147,7 @@ static const struct document_kind registration_kind = { .name = "pakx-registrati
 static struct document registration(struct arena *a, const char *package)
 {
     return (struct document){ .kind = &registration_kind,
-                              .path = arena_printf(a, ".pakx/%s.json", package),
+                              .path = pakx_ownership.registration_path(a, package),
                               .package = package };
 }
 
@@ -289,7 +290,7 @@ static void on_known(struct http_request *req, enum err e, const struct why *why
     }
     r->known = e ? NULL : json_in(&req->arena, json_read(data, size, 0, NULL));
     req->context = r;
-    if (pakx_may_change(req, repo, r->package, r->known, &refusal))
+    if (registry_owner_check(req, repo, r->package, &refusal))
         reply_fail(req, ERR_FORBIDDEN, &refusal);
     else
         r->then(req, repo, r);
@@ -617,44 +618,17 @@ static void pakx_handle(struct http_request *req, const struct repo *repo, const
     format_route(req, repo, path, routes);
 }
 
-/* The first two segments of the imported file's path. */
-static const char *imported_package(struct imported *m)
-{
-    const char *name = strchrnul(m->path, '/');
-
-    return arena_strndup(&m->arena, m->path, (size_t)((*name ? strchrnul(name + 1, '/') : name) - m->path));
-}
-
-static void on_import_known(enum err e, const struct why *why, const char *data, size_t size,
-                            const struct digest_values *digests, void *arg)
-{
-    struct imported *m = arg;
-    const struct repo *repo = imported_repo(m);
-    const json_t *known = e ? NULL : json_in(&m->arena, json_read(data, size, 0, NULL));
-    struct why refusal;
-
-    (void)digests;
-    if (e == ERR_IO) /* the registration is lost, and an import only needs its owner */
-        known = pakx_registration_bare(&m->arena, imported_package(m));
-    if (e && e != ERR_NOT_FOUND && e != ERR_IO)
-        imported_end(m, e, why);
-    else if (!repo || !m->req) /* without the request, the caller's rights are not known */
-        imported_end(m, ERR_NOT_FOUND, NULL);
-    else if (pakx_may_change(m->req, repo, imported_package(m), known, &refusal))
-        imported_end(m, ERR_FORBIDDEN, &refusal);
-    else
-        package_import(m, &pakx_publish);
-}
-
 static void pakx_import(struct imported *m)
 {
     const struct repo *repo = imported_repo(m);
+    struct why refusal;
 
-    if (repo)
-        registry_load(m->worker, repo, registration(&m->arena, imported_package(m)).path,
-                      registration_kind.limit, on_import_known, m);
-    else
+    if (!repo || !m->req) /* without the request, the caller's rights are not known */
         imported_end(m, ERR_NOT_FOUND, NULL);
+    else if (registry_owner_check(m->req, repo, pakx_ownership.package_of(&m->arena, m->path), &refusal))
+        imported_end(m, ERR_FORBIDDEN, &refusal);
+    else
+        package_import(m, &pakx_publish);
 }
 
 static const struct account_route account_routes[] = {
@@ -698,6 +672,7 @@ const struct format pakx_format = {
     .rules.model = &pakx_model,
     .rules.validate = validate_json_format,
     .rules.notation = &pakx_notation,
+    .rules.ownership = &pakx_ownership,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .keys =
         KEY_IN_PATH, /* the client installs without credentials, but accepts a path in the registry's URL */

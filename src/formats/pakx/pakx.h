@@ -53,14 +53,11 @@ void pakx_error(struct http_request *req, struct reply_error *e);
 /* Reads the request's body as a JSON object, and calls `then`. The request's memory. */
 void pakx_body(struct http_request *req, void (*then)(struct http_request *req, json_t *body));
 
-/* owner.c: FORBIDDEN if the package belongs to another user than the caller. `registration`: NULL if it has
- * none. */
-enum err pakx_may_change(struct http_request *req, const struct repo *repo, const char *package,
-                         const json_t *registration, struct why *why);
+/* --- owner.c --- */
+extern const struct package_ownership pakx_ownership;
 
-/* rebuild.c: a registration that only has the package's owner; the arena's. */
-json_t *pakx_registration_bare(struct arena *a, const char *package);
-/* Rebuilds the registration at `path` if it is lost, because a publisher needs its owner. */
+/* --- model.c --- */
+/* Rebuilds the registration at `path` if it is lost, because a new version takes its defaults from there. */
 void pakx_registration_mend(struct http_request *req, const struct repo *repo, const char *path,
                             registry_done_cb *done);
 

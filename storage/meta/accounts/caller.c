@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Checks on the leader what the user behind an operation may read. The API
  * has checked it before, but with rows that may have changed since. */
+#include "storage/meta/accounts/caller.h"
+
 #include <string.h>
 
 #include "pantera/meta/accounts/link_state.h"
@@ -16,9 +18,7 @@ void meta_set_hidden(meta_hidden *judge)
     hidden_from = judge;
 }
 
-/* The permissions of every role that the user has now, as text. Same conditions as
- * role_list_of_user. */
-static const char **roles_of(struct txn *t, const char *user, unsigned *ret_count)
+const char **caller_roles(struct txn *t, const char *user, unsigned *ret_count)
 {
     struct sql *q = sql_txn(t, "SELECT count(*) FROM role");
     unsigned room = sql_row(q) ? (unsigned)sql_int(q, 0) : 0, n = 0;
@@ -46,6 +46,6 @@ const char *caller_hidden(struct txn *t, const json_t *args, const char *const *
 
     if (!by || !hidden_from || !count || txn_is_preview(t))
         return NULL;
-    roles = roles_of(t, by, &role_count);
+    roles = caller_roles(t, by, &role_count);
     return hidden_from((const char *const *)roles, role_count, repos, count);
 }

@@ -1,46 +1,100 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What still refers to the name of a repository (pantera/meta/accounts/name_uses.h). */
+/* Reads the active and the dormant grants of a repository (pantera/meta/accounts/name_uses.h). */
 #include "pantera/meta/accounts/name_uses.h"
 
 #include "pantera/base/json.h"
-#include "storage/meta/accounts/token_end.h"
+#include "pantera/meta/accounts/project.h"
+#include "pantera/meta/accounts/token_limit.h"
+#include "storage/meta/accounts/repo_grants.h"
+#include "storage/meta/sql.h"
 
-/* Ends a query, and returns its rows as objects. `keys` names the columns, and ends with NULL. */
-static json_t *rows_read(struct sql *q, struct arena *a, const char *const keys[])
+static json_t *list_add(json_t *uses, const char *key)
 {
-    json_t *rows = json_in(a, json_array());
-
-    while (sql_row(q)) {
-        json_t *row = json_object();
-        for (int column = 0; keys[column]; column++)
-            json_object_set_new(row, keys[column], json_string(sql_str(q, column, a)));
-        json_array_append_new(rows, row);
-    }
-    sql_end(q);
-    return rows;
+    json_object_set_new(uses, key, json_array());
+    return json_object_get(uses, key);
 }
 
-struct name_uses name_uses_find(struct meta_reader *r, struct arena *a, const char *name, int64_t now_ms)
+static void name_add(json_t *list, const char *name)
 {
-    static const char *const named[] = { "name", NULL };
-    struct name_uses uses;
-    /* A role names repositories at its top, or inside a type of permissions. Deeper keys are images. */
-    struct sql *q = sql_query(r,
-                              "SELECT DISTINCT r.name FROM role r, json_tree(r.permissions) repo"
-                              " WHERE instr(r.permissions, ?1) AND typeof(repo.key) = 'text'"
-                              " AND repo.path NOT LIKE '$.%.%' AND instr(repo.key || '/', ?1 || '/') = 1",
-                              name);
+    json_array_append_new(list, json_pack("{s:s}", "name", name));
+}
 
-    uses.roles = rows_read(q, a, named);
-    q = sql_query(r, "SELECT name FROM trust_rule, json_each(config, '$.repositories') WHERE key = ?", name);
-    uses.trust_rules = rows_read(q, a, named);
-    q = sql_read(r, "SELECT user, id, ifnull(label, '') FROM token"
-                    " WHERE instr(scope, 'artifacts:' || ?1 || ':')"
-                    " AND (user, id) IN (SELECT user, id FROM unrevoked_token "
-                    "WHERE kind = 'api' AND valid_until_ms > ?2)");
-    sql_with(q, name, now_ms);
-    uses.tokens = rows_read(q, a, (const char *const[]){ "user", "id", "label", NULL });
+json_t *name_uses_find(struct meta_reader *r, struct arena *a, const char *name, int64_t now_ms)
+{
+    int64_t repo_id = sql_number(r, "SELECT id FROM repository WHERE name = ?", name);
+    json_t *uses = json_in(a, json_object());
+    struct project_member *members;
+    unsigned count;
+
+    for (const struct holder_kind *kind = holder_kinds; kind->name; kind++) {
+        json_t *list = list_add(uses, kind->plural);
+        for (const struct holder *holder = holders_find(r, a, kind, name); holder->name; holder++)
+            name_add(list, holder->name);
+    }
+    json_t *list = list_add(uses, "members");
+    project_members(r, a, name, &members, &count);
+    for (unsigned i = 0; i < count; i++)
+        name_add(list, members[i].user);
+    list = list_add(uses, "tokens");
+    if (repo_id)
+        json_array_extend(list, tokens_limited_to(r, a, repo_id, name, now_ms));
     return uses;
+}
+
+static void dormant_holders_add(struct meta_reader *r, int64_t repo_id, const char *kind, json_t *list)
+{
+    struct sql *q =
+        sql_query(r, "SELECT holder FROM dormant_grant WHERE repo_id = ? AND kind = ?", repo_id, kind);
+
+    while (sql_row(q))
+        name_add(list, sql_str(q, 0, NULL));
+    sql_end(q);
+}
+
+json_t *dormant_uses_find(struct meta_reader *r, struct arena *a, const char *name, int64_t now_ms)
+{
+    int64_t repo_id = deleted_namesake(r, name);
+    json_t *uses = json_in(a, json_object());
+
+    for (const struct holder_kind *kind = holder_kinds; kind->name; kind++)
+        dormant_holders_add(r, repo_id, kind->name, list_add(uses, kind->plural));
+    dormant_holders_add(r, repo_id, HOLDER_MEMBER, list_add(uses, "members"));
+    json_t *tokens = list_add(uses, "tokens");
+    if (repo_id)
+        json_array_extend(tokens, tokens_limited_to(r, a, repo_id, name, now_ms));
+    return uses;
+}
+
+int64_t name_last_holder(struct meta_reader *r, const char *name)
+{
+    return sql_number(r, "SELECT repo_id FROM former_name WHERE name = ? ORDER BY seq DESC LIMIT 1", name);
+}
+
+int64_t deleted_namesake(struct meta_reader *r, const char *name)
+{
+    return sql_number(r,
+                      "SELECT ?1 WHERE NOT EXISTS (SELECT 1 FROM repository WHERE id = ?1) "
+                      "AND ?2 = (SELECT name FROM former_name WHERE repo_id = ?1 ORDER BY seq DESC LIMIT 1)",
+                      name_last_holder(r, name), name);
+}
+
+const char *role_permissions_revived(struct meta_reader *r, struct arena *a, const char *role,
+                                     int64_t deleted_id, const char *name)
+{
+    const struct holder_kind *kind = holder_kind_find(HOLDER_ROLE);
+    const char *stored = sql_text(r, a, kind->read, role);
+    const char *dormant = sql_text(
+        r, a,
+        "SELECT grants FROM dormant_grant WHERE repo_id = ? AND kind = '" HOLDER_ROLE "' AND holder = ?",
+        deleted_id, role);
+    json_t *permissions = json_loads(stored ? stored : "{}", 0, NULL);
+
+    if (sql_exists(r, "SELECT 1 FROM repository WHERE name = ?",
+                   name)) /* These are for another repository. */
+        kind->take(permissions, name, json_in(a, json_array()));
+    if (dormant)
+        kind->give(a, permissions, name, json_in(a, json_loads(dormant, 0, NULL)));
+    return json_text(a, permissions);
 }
 
 bool name_was_given_up(struct meta_reader *r, const char *name, const char *except_project)

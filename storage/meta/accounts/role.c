@@ -12,6 +12,7 @@
 #include "pantera/meta/accounts/scim.h"
 #include "pantera/meta/accounts/trust.h"
 #include "storage/meta/accounts/admin.h"
+#include "storage/meta/accounts/repo_grants.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
@@ -192,6 +193,7 @@ enum err op_role_put(struct txn *t, const json_t *args, json_t **ret_result, str
     const char *text = arena_strdup(txn_arena(t), dumped);
     free(dumped);
     int64_t now = txn_now(t);
+    dormant_grants_replace(t, args, HOLDER_ROLE, name);
     e = sql_do(t,
                "INSERT INTO role (name, permissions, enabled, created_ms, updated_ms)"
                " VALUES (?1, ?2, ?1 <> '" ROLE_ANONYMOUS "', ?3, ?3) ON CONFLICT (name)"
@@ -215,6 +217,7 @@ enum err op_role_delete(struct txn *t, const json_t *args, json_t **ret_result, 
         return e;
     if (sql_changes(t) == 0)
         return fail(why, ERR_NOT_FOUND, "Role '%s' not found", name);
+    dormant_grants_drop(t, HOLDER_ROLE, name);
     if ((e = sql_do(t, "DELETE FROM user_role WHERE role = ?", "s", name)))
         return e;
     return admin_kept(t, had_admin, why);

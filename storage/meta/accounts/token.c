@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "pantera/base/ids.h"
+#include "pantera/meta/accounts/token_limit.h"
 #include "pantera/meta/setting.h"
 #include "storage/meta/accounts/sessions.h"
 #include "storage/meta/accounts/token_end.h"
@@ -80,7 +81,7 @@ bool token_use_get(struct meta_reader *r, struct arena *a, const char *user, con
     sql_bind(q, "ss", user, id);
     bool found = sql_row(q);
     if (found)
-        *ret = (struct token_use){ sql_str(q, 0, a), sql_int(q, 1) };
+        *ret = (struct token_use){ a ? scope_resolve(r, a, sql_str(q, 0, NULL)) : NULL, sql_int(q, 1) };
     sql_end(q);
     return found;
 }
@@ -236,7 +237,8 @@ static enum err room_for(struct txn *t, const char *user, bool api, struct why *
 
 static enum err scope_keep(struct txn *t, const char *user, const char *id, const char *scope)
 {
-    return sql_do(t, "UPDATE token SET scope = ? WHERE user = ? AND id = ?", "sss", scope, user, id);
+    return sql_do(t, "UPDATE token SET scope = ? WHERE user = ? AND id = ?", "sss",
+                  scope_pin(txn_reader(t), txn_arena(t), scope), user, id);
 }
 
 static enum err token_shorten(struct txn *t, const char *user, const char *id, int64_t left_ms,
@@ -293,7 +295,7 @@ enum err op_project_token(struct txn *t, const json_t *args, json_t **ret_result
     if (e != OK)
         return e;
     return sql_do(t, "UPDATE token SET scope = ?, client = 'hosting' WHERE user = ? AND id = ?", "sss",
-                  arg_text(args, "scope"), owner, id);
+                  scope_pin(txn_reader(t), txn_arena(t), arg_text(args, "scope")), owner, id);
 }
 
 static enum err family_end(struct txn *t, const char *user, const char *id, const char *family)

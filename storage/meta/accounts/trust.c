@@ -7,6 +7,8 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/accounts/token_limit.h"
+#include "storage/meta/accounts/repo_grants.h"
 #include "storage/meta/accounts/sessions.h"
 #include "storage/meta/accounts/token_end.h"
 #include "storage/meta/artifacts/objects.h"
@@ -107,6 +109,7 @@ enum err op_trust_put(struct txn *t, const json_t *args, json_t **ret_result, st
         return fail(why, ERR_BAD_REQUEST, "the limit of %d trust rules has been reached; delete one first",
                     RULES_MAX);
     *ret_result = json_pack("{s:b}", "created", state == NEW);
+    dormant_grants_replace(t, args, HOLDER_TRUST_RULE, name);
     if (state == SAME)
         return OK;
     rule_tokens_end(t, name);
@@ -122,12 +125,18 @@ enum err op_trust_delete(struct txn *t, const json_t *args, json_t **ret_result,
     const char *name = json_get_text(args, "name");
 
     rule_tokens_end(t, name);
+    dormant_grants_drop(t, HOLDER_TRUST_RULE, name);
     check(!sql_run(t, "DELETE FROM trust_rule WHERE name = ?", name));
     return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "Trust rule '%.100s' not found", name);
 }
 
 void trust_rules_forget(struct txn *t, const char *account)
 {
+    struct sql *q = sql_query(t, "SELECT name FROM trust_rule WHERE account = ?", account);
+
+    while (sql_row(q))
+        dormant_grants_drop(t, HOLDER_TRUST_RULE, sql_str(q, 0, NULL));
+    sql_end(q);
     check(!sql_run(t, "DELETE FROM trust_rule WHERE account = ?", account));
 }
 
@@ -165,7 +174,8 @@ enum err op_trust_exchange(struct txn *t, const json_t *args, json_t **ret_resul
         t,
         "INSERT OR IGNORE INTO token (user, id, type, label, family, created_ms, expires_ms, scope, origin) "
         "VALUES (?, ?, 'api', ?, ?, ?, ?, ?, ?)",
-        user, id, rule, family, txn_now(t), arg_int(args, "expires_ms", 1), json_get_text(args, "scope"),
+        user, id, rule, family, txn_now(t), arg_int(args, "expires_ms", 1),
+        scope_pin(txn_reader(t), txn_arena(t), json_get_text(args, "scope")),
         json_text(txn_arena(t), json_incref(json_object_get(args, "origin"))));
     if (e == OK && sql_changes(t))
         token_set_generation(t, user, id);

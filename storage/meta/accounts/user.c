@@ -15,6 +15,7 @@
 #include "pantera/meta/accounts/trust.h"
 #include "pantera/meta/time.h"
 #include "storage/meta/accounts/admin.h"
+#include "storage/meta/accounts/repo_grants.h"
 #include "storage/meta/accounts/scim_account.h"
 #include "storage/meta/accounts/sessions.h"
 #include "storage/meta/accounts/token_end.h"
@@ -272,8 +273,10 @@ enum err op_user_put(struct txn *t, const json_t *args, json_t **ret_result, str
     if (!e && old.found && arg_text(args, "password"))
         e = sessions_end(t, name, why);
     const json_t *roles = json_object_get(args, "roles");
-    if (!e && roles)
+    if (!e && roles) {
+        dormant_grants_replace(t, args, HOLDER_MEMBER, name);
         e = roles_replace(t, name, roles, why);
+    }
     if (!e && json_object_get(args, "enabled"))
         e = op_user_enable(t, args, ret_result, why);
     if (!e && had_admin && !admin_remains(t))
@@ -331,6 +334,7 @@ static enum err user_remove(struct txn *t, const char *name, struct why *why)
     threat_reporter_forget(t, name);
     agents_forget_account(t, name);
     trust_rules_forget(t, name);
+    dormant_grants_drop(t, HOLDER_MEMBER, name);
     downloads_erase_user(t, name);
     if (!e && !(e = sql_do(t, "DELETE FROM user_mfa WHERE user = ?", "s", name)) &&
         !(e = sql_do(t, "DELETE FROM user_mfa_code WHERE user = ?", "s", name)))

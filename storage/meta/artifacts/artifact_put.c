@@ -23,6 +23,7 @@
 #include "storage/meta/artifacts/import_label.h"
 #include "storage/meta/artifacts/origin.h"
 #include "storage/meta/artifacts/objects.h"
+#include "storage/meta/artifacts/package_owner.h"
 #include "storage/meta/artifacts/part_claim.h"
 #include "storage/meta/artifacts/pin.h"
 #include "storage/meta/audit/audit_change.h"
@@ -299,7 +300,10 @@ static enum err path_set(struct txn *t, struct put *p, const struct current *c, 
                                  .replaces = c->exists && memcmp(c->sha256, p->digests.sha256, 32) != 0 };
 
     p->hidden = p->hidden || repository_is_build_cache(txn_reader(t), p->repo_id);
-    enum err e = p->hidden ? OK : write_policy_refuses(t, &file, why);
+    enum err e =
+        package_owner_admit(t, &(struct owned_write){ p->repo_id, p->path, p->owner, p->restored }, why);
+    if (e == OK && !p->hidden)
+        e = write_policy_refuses(t, &file, why);
     if (e == OK && !p->hidden && !c->exists && !p->restored) /* a kept copy can always come back */
         e = pin_refuses(t, &file, why);
     if (e)
@@ -602,6 +606,7 @@ static enum err item_inherit(struct txn *t, const json_t *item, const struct put
     pin_promoted(t, original.repo_id, original.path, p->repo_id, p->path);
     properties_copy(t, original.repo_id, original.path, p->repo_id, p->path);
     import_label_copy(t, original.repo_id, original.path, p->repo_id, p->path);
+    package_owner_copy(t, original.repo_id, p->repo_id, p->path);
     return file_authorship_copy(t, original.repo_id, original.path, p->repo_id, p->path);
 }
 
@@ -746,6 +751,8 @@ enum err op_artifact_commit(struct txn *t, const json_t *args, json_t **ret_resu
         e = fail(why, ERR_NOT_FOUND, "the repository no longer exists");
     if (!e && session)
         e = session_begin_end(t, session, why);
+    if (!e)
+        e = package_owner_admit_edits(t, arg_int(args, "repo_id", 0), json_object_get(args, "edits"), why);
     if (!e)
         deleted_documents(t, args);
     if (!e)

@@ -11,6 +11,7 @@
 #include "pantera/meta/repositories/store_usage.h"
 #include "pantera/meta/search/summary.h"
 #include "pantera/meta/time.h"
+#include "storage/meta/accounts/repo_grants.h"
 #include "storage/meta/artifacts/deletion.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
@@ -228,6 +229,7 @@ enum err op_repo_restore(struct txn *t, const json_t *args, json_t **ret_result,
     stats_add(t, repo_id, kept.deletion.files, kept.deletion.bytes);
     retention_note_restore(t, repo_id, kept.config);
     webhooks_rename(t, kept.webhook_name, name);
+    repo_grants_revive(t, repo_id, name);
     *ret_result = groups_rejoin(t, &kept, args);
     return OK;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "storage/meta/accounts/repo_grants.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
@@ -82,6 +83,8 @@ enum err op_repo_quickstart(struct txn *t, const json_t *args, json_t **ret_resu
         json_decref(result);
         if (e)
             return e;
+        if (stored && json_flag_at(args, "by_administrator"))
+            repo_grants_inherit(t, put);
         if (!stored)
             json_array_append_new(created, json_string(name));
     }

@@ -18,10 +18,12 @@
 #include "pantera/meta/secret.h"
 #include "pantera/meta/contents/queue.h"
 #include "pantera/meta/artifacts/file_owner.h"
+#include "storage/meta/accounts/repo_grants.h"
 #include "storage/meta/artifacts/arrival.h"
 #include "storage/meta/artifacts/deletion.h"
 #include "storage/meta/artifacts/import_label.h"
 #include "storage/meta/artifacts/objects.h"
+#include "storage/meta/artifacts/package_owner.h"
 #include "storage/meta/artifacts/pin.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
@@ -305,6 +307,7 @@ enum err op_repo_put(struct txn *t, const json_t *args, json_t **ret_result, str
     deleted_review_repository(t, id, old, config);
     if (arg_text(args, "project") && (e = project_repo_add(t, arg_text(args, "project"), name, why)))
         goto out;
+    repo_grants_inherit(t, args);
     *ret_result = exists ? cooldown_review(t, id) : json_pack("{s:b}", "more", false);
     json_object_update_new(*ret_result, json_pack("{s:I, s:b}", "id", (json_int_t)id, "created", !exists));
 out:
@@ -431,6 +434,7 @@ enum err op_repo_delete(struct txn *t, const json_t *args, json_t **ret_result, 
     stats_drop(t, row.id);
     members_rename(t, name, NULL);
     group_watch_end(t, &groups);
+    repo_grants_suspend(t, row.id, name);
     project_repo_renamed(t, name, NULL);
     webhooks_rename(t, name, NULL);
     return OK;
@@ -442,7 +446,6 @@ enum err op_repo_move(struct txn *t, const json_t *args, json_t **ret_result, st
     struct current row, other;
     enum err e;
 
-    (void)ret_result;
     if (!name || !new_name)
         return fail(why, ERR_BAD_REQUEST, "repo.move: bad arguments");
     if ((e = repo_name_check(new_name, why)))
@@ -463,6 +466,7 @@ enum err op_repo_move(struct txn *t, const json_t *args, json_t **ret_result, st
     project_repo_renamed(t, name, new_name);
     webhooks_rename(t, name, new_name);
     marks_rename(t, name, new_name);
+    *ret_result = json_pack("{s:b}", "grants_follow", repo_grants_rename(t, row.id, name, new_name));
     return OK;
 }
 
@@ -505,7 +509,8 @@ static void repository_sweep(struct txn *t, int64_t repo_id, int64_t *swept)
         former_members_forget(t, repo_id) || name_sources_forget(t, repo_id) || deleted_forget(t, repo_id) ||
         import_labels_forget(t, repo_id) || incomplete_releases_forget(t, repo_id) ||
         pins_forget(t, repo_id) || tag_history_forget(t, repo_id) || summaries_forget(t, repo_id) ||
-        package_usage_forget(t, repo_id) || file_owners_forget(t, repo_id))
+        package_usage_forget(t, repo_id) || file_owners_forget(t, repo_id) ||
+        package_owners_forget(t, repo_id))
         return;
     stats_drop(t, repo_id);
     alias_hide_all(t, repo_id);

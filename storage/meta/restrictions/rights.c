@@ -5,7 +5,9 @@
 
 #include <stdlib.h>
 
+#include "pantera/base/json.h"
 #include "pantera/meta/backup.h"
+#include "storage/meta/accounts/grant_holder.h"
 
 enum { KEYS_MAX = 3 }; /* the type of permissions, the repository, the image */
 
@@ -105,8 +107,45 @@ static void sql_rights_shared(sqlite3_context *context, int count, sqlite3_value
     json_decref(in.shared);
 }
 
+/* Arguments: a kind of holder, its document, {name: other name}, and {name: dormant grants}. */
+static void sql_grants_translated(sqlite3_context *context, int count, sqlite3_value **values)
+{
+    const struct holder_kind *kind = holder_kind_find((const char *)sqlite3_value_text(values[0]));
+    const char *name;
+    json_t *value;
+    struct arena a;
+
+    arena_init(&a);
+    json_t *document = json_in(&a, argument_json(values[1])),
+           *renames = json_in(&a, argument_json(values[2]));
+    json_t *moving = json_in(&a, argument_json(values[3]));
+    /* All grants leave before any returns, because repositories can have swapped names. */
+    json_object_foreach (renames, name, value) {
+        json_t *grants = json_array();
+        kind->take(document, name, grants);
+        json_object_set_new(moving, json_string_value(value), grants);
+    }
+    json_object_foreach (document ? moving : NULL, name, value)
+        kind->give(&a, document, name, value);
+    sqlite3_result_text(context, json_dumps(document, JSON_COMPACT), -1, free);
+    arena_release(&a);
+}
+
+static void sql_json_same(sqlite3_context *context, int count, sqlite3_value **values)
+{
+    json_t *one = argument_json(values[0]), *other = argument_json(values[1]);
+
+    sqlite3_result_int(context, json_equal(one, other));
+    json_decref(one);
+    json_decref(other);
+}
+
 void rights_functions_add(sqlite3 *db)
 {
+    check(sqlite3_create_function(db, "grants_translated", 4, SQLITE_UTF8, NULL, sql_grants_translated, NULL,
+                                  NULL) == SQLITE_OK);
+    check(sqlite3_create_function(db, "json_same", 2, SQLITE_UTF8, NULL, sql_json_same, NULL, NULL) ==
+          SQLITE_OK);
     check(sqlite3_create_function(db, "rights_lost", 2, SQLITE_UTF8, NULL, sql_rights_lost, NULL, NULL) ==
           SQLITE_OK);
     check(sqlite3_create_function(db, "rights_shared", 2, SQLITE_UTF8, NULL, sql_rights_shared, NULL, NULL) ==

@@ -36,19 +36,21 @@ def published(client):
 
 
 def test_events_follow_their_repository_through_renames(admin):
-    readers = {name: user(admin, f"reads-{name}", {name: ["read"]}) for name in ("drop", "between", "vault")}
+    def heard():
+        """By new readers of each name, because earlier grants would have followed their repository."""
+        return {name: published(user(admin, f"reads-{name}", {name: ["read"]}))
+                for name in ("drop", "between", "vault")}
+
     admin.put_repo("drop")
     admin.put("/drop/plan", b"x")
     admin.must("PUT", "/repositories/drop/move", {"new_name": "between"})
     admin.must("PUT", "/repositories/between/move", {"new_name": "vault"})
     admin.put_repo("drop")
     admin.put("/drop/menu", b"x")
-    heard = {name: published(reader) for name, reader in readers.items()}
-    assert heard == {"drop": ["menu"], "between": [], "vault": ["plan"]}
+    assert heard() == {"drop": ["menu"], "between": [], "vault": ["plan"]}
     admin.must("PUT", "/repositories/drop/move", {"new_name": "between"})
     admin.must("PUT", "/repositories/vault/move", {"new_name": "drop"})
-    heard = {name: published(reader) for name, reader in readers.items()}
-    assert heard == {"drop": ["plan"], "between": ["menu"], "vault": []}
+    assert heard() == {"drop": ["plan"], "between": ["menu"], "vault": []}
 
 
 def test_events_of_a_deleted_repository_do_not_pass_to_its_name(admin):
@@ -66,6 +68,15 @@ def test_events_of_a_deleted_repository_do_not_pass_to_its_name(admin):
     assert "earlier" in published(admin)
 
 
+def test_a_reader_hears_of_the_rename_and_of_the_deletion(admin):
+    admin.put_repo("ending")
+    reader = user(admin, "reads-ending", {"ending": ["read"]})
+    admin.must("PUT", "/repositories/ending/move", {"new_name": "ended"})
+    assert history(reader) == [("repository_changed", None)] * 2
+    admin.must("DELETE", "/repositories/ended")
+    assert history(reader)[-1] == ("repository_deleted", None)
+
+
 def test_a_stream_judges_remembered_events_again_after_a_rename(admin):
     """A worker keeps the last events in memory while anybody listens."""
     admin.put_repo("stream")
@@ -77,6 +88,7 @@ def test_a_stream_judges_remembered_events_again_after_a_rename(admin):
     wait_until("the event", lambda: all(listener.paths() == ["plan"] for listener in early))
     admin.must("PUT", "/repositories/stream/move", {"new_name": "stream-vault"})
     admin.put_repo("stream")
+    admin.put_role("reads-stream", {"stream": ["read"]})
     admin.put("/stream/menu", b"x")
     late = Listener([admin.node], reader.authorization, last_id=start)
     wait_until("the new repository's event", lambda: "menu" in late.paths())

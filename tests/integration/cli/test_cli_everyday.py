@@ -160,7 +160,7 @@ def test_a_lock_file_gets_one_error(cli, tmp_path):
     cli("affected", "--from", "requirements.lock", "--format", "pypi")
 
 
-def test_a_rename_first_says_who_would_lose_access(cli, tmp_path):
+def test_a_rename_first_says_who_needs_the_new_name(cli, tmp_path):
     for line in ("repo create libs file", "repo create libs-2 file", "role put team libs=read",
                  "role put others libs-2=read", "user create ann --role team",
                  "token create deploy --repo libs=read",
@@ -176,4 +176,4 @@ def test_a_rename_first_says_who_would_lose_access(cli, tmp_path):
     assert not re.search(r"\b(team|ann|deploy)\b", shown)
     assert cli.at_terminal("repo", "rename", "libs", "new", typed="yes\n")[0] == OK
     cli("repo", "rename", "new", "newer")
-    assert cli.err == "Renamed the repository 'new' to 'newer'.\n"
+    assert "role 'team'" in cli.err and cli.err.endswith("Renamed the repository 'new' to 'newer'.\n")

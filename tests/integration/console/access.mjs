@@ -55,6 +55,22 @@ async function token() {
   await inspect('tokens');
 }
 
+async function dormant() {
+  await page.goto(`${home}/console/repositories/again/access`);
+  await see('The role earlier');
+  await inspect('repository-dormant');
+  await press('Revive grants');
+  await page.getByRole('dialog').getByRole('button', { name: 'Revive grants' }).click();
+  await page.getByRole('row', { name: /^earlier read/ }).waitFor();
+  await page.getByRole('row', { name: 'The trust rule builds read write CI jobs' }).waitFor();
+  await inspect('repository-other-ways');
+  await page.goto(`${home}/console/new-repository?type=file`);
+  await fill('Name', 'anew');
+  await page.getByLabel('Revive earlier grants').check();
+  await press('Create');
+  await see("this revives the access to 'anew'");
+}
+
 async function visitor() {
   await page.goto(`${home}/console/roles/anonymous`);
   await fill('Add a repository', 'crates');
@@ -86,5 +102,6 @@ async function visitor() {
 await run(async () => {
   await people();
   await token();
+  await dormant();
   await visitor();
 });

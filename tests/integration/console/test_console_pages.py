@@ -6,6 +6,7 @@ import pytest
 from browser import publish, use
 from cargo_kit import crate, frames
 from images import push_platform, push_signed_image
+from job_issuer import key_set, trust_rule
 from pantera import PASSWORD, wait_until
 
 MANIFEST = """[package]
@@ -57,6 +58,15 @@ def test_access(make_node, tmp_path):
     node, admin = site(make_node)
     admin.put_role("rust", {"crates": ["read", "write"]})
     admin.put_user("wendy", roles=["rust"])
+    admin.put_role("earlier", {"again": ["read"], "anew": ["read"]})
+    admin.must("PUT", "/service-accounts/ci", {"roles": ["earlier"]})
+    for name in ("again", "anew"):
+        admin.put_repo(name)
+    admin.must("PUT", "/trust-rules/builds", trust_rule("pods", "ci", ["again"], keys=key_set()))
+    for name in ("again", "anew"):
+        admin.must("DELETE", f"/repositories/{name}")
+    admin.put_repo("again")
     use("access", [node], tmp_path)
+    assert admin.must("GET", "/roles/earlier")["permissions"] == {"again": ["read"], "anew": ["read"]}
     assert admin.login("wendy", PASSWORD).must("GET", "/auth/me")["repositories"]["crates"]
     assert admin.must("GET", "/roles/rust")["permissions"] == {"crates": ["read", "write"]}

@@ -9,6 +9,7 @@ import pytest
 from apk_kit import Signer
 from backup_site import BackupSite
 from drivers import FORMATS
+from job_issuer import key_set, trust_rule
 from pantera import PASSWORD, Client, Node, wait_until
 from people import Person, new_token, totp
 from shipping import moment, wait_shipped
@@ -203,3 +204,29 @@ def test_what_a_too_early_restore_has_lost_is_not_taken_for_revoked(make_node, t
     Client(third.node, token=token).get("/files/a")
     for name, status in {"hired": 200, "fired": 401, "old": 401}.items():
         Client(third.node, name, PASSWORD).get("/files/a", status)
+
+
+def test_grants_that_moved_with_their_repository_were_not_revoked(make_node, tmp_path):
+    site = BackupSite(make_node(), tmp_path / "backups")
+    admin, names = site.admin, ["left", "right", "deleted"]
+    for name in names:
+        admin.put_repo(name)
+    team = {"left": ["read", "write"], "right/a/**": ["read"], "deleted": ["read"]}
+    admin.put_role("team", team)
+    admin.put_role("revoked", {"left": ["read"]})
+    admin.must("PUT", "/service-accounts/ci", {"roles": ["team"]})
+    admin.must("PUT", "/trust-rules/builds", trust_rule("pods", "ci", names, keys=key_set()))
+    start_shipping(site)
+    time = moment()
+    for name, new_name in (("left", "aside"), ("right", "left"), ("aside", "right")):
+        admin.must("PUT", f"/repositories/{name}/move", {"new_name": new_name})
+    admin.must("DELETE", "/repositories/deleted")
+    admin.put_role("revoked", {"left": ["read"]})  # which is the other repository now
+    wait_shipped(admin)
+
+    new = BackupSite(make_node(), site.backups)
+    assert go_back(new, site, time) == ["the role 'revoked' lost rights"]
+    restored = new.node.admin()
+    assert restored.must("GET", "/roles/team")["permissions"] == team
+    assert restored.must("GET", "/roles/revoked")["permissions"] == {}
+    assert sorted(restored.must("GET", "/trust-rules/builds")["repositories"]) == sorted(names)

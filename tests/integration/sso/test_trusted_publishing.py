@@ -287,17 +287,14 @@ def test_the_host_of_a_registry_chooses_the_rule(make_node):
     assert "second/app:push" in job.repo("GET", "/v2/token?scope=repository:app:push").json()["scope"]
 
 
-def test_a_rename_tells_what_keeps_the_name(site):
+def test_a_rename_tells_what_was_granted_to_the_new_name(site):
     site.admin.put_repo("named")
     site.trust("named")
-    site.admin.put_role("part", {"named/a/**": ["read"]})
-    site.admin.put_role("whole", {"adapter_basic_permissions": {"named": ["read"]}})
-    site.admin.put_role("similar", {"named-too": ["read"]})
-    site.admin.must("POST", "/auth/token/generate", {"repositories": {"named": ["read"]}})
-    for old, new, effect in (("named", "aside", "are not renamed"), ("aside", "named", "now apply")):
-        answer = site.admin.api("PUT", f"/repositories/{old}/move", {"new_name": new})
-        (warning,) = answer.json()["warnings"]
-        assert f"'named' {effect}" in warning and "roles: 2, trust rules: 1, limited tokens: 1" in warning
+    site.admin.put_role("part", {"aside/a/**": ["read"]})
+    site.admin.put_role("similar", {"aside-too": ["read"]})
+    (warning,) = site.admin.must("PUT", "/repositories/named/move", {"new_name": "aside"})["warnings"]
+    assert warning.endswith("now applies to this repository: the role 'part'")
+    assert site.upload(site.exchange(site.issuer.token()).json()["access_token"], repo="aside") == 201
 
 
 def test_clusters_with_the_same_issuer_have_their_own_rules(site):

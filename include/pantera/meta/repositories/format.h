@@ -61,6 +61,14 @@ typedef void file_identify_fn(struct arena *a, const char *path, struct file_ide
  * spelling, and NULL if the file can change while its version stays the same. Takes any text. Pure. */
 typedef const char *file_variant_fn(struct arena *a, const char *path);
 
+/* For a format whose packages belong to accounts (meta/artifacts/package_owner.h). The versions of a package
+ * are in the folder USER/NAME. Both functions are pure. */
+struct package_ownership {
+    /* The package of a version's file or of a registration. NULL: the file belongs to nobody. */
+    const char *(*package_of)(struct arena *a, const char *path);
+    const char *(*registration_path)(struct arena *a, const char *package);
+};
+
 struct buf;
 struct meta_format {
     file_identify_fn *identify;
@@ -127,6 +135,7 @@ struct meta_format {
     bool (*descriptor_is_package)(const char *path, const char *data, size_t size);
     /* Whether clients can ask for a repository of this name. NULL: they can for all. */
     bool (*repo_name_valid)(const char *name);
+    const struct package_ownership *ownership; /* NULL: packages do not belong to accounts */
 };
 
 /* `find` gives the rules for a repository's type; NULL: there is no such type. Call it once, before the

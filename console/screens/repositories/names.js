@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Renames a repository, and first shows who would lose access to it.
+// Renames a repository, and shows the grants that follow it or that an earlier one with its name has left.
 import {call, get} from '../../api.js';
 import {repositoryUrl} from '../../components.js';
 import {h} from '../../dom.js';
@@ -25,22 +25,24 @@ function roleLine({name, users = [], user_count: count = 0}) {
 const LINES = {
   roles: roleLine,
   trust_rules: ({name}) => t('rename.trust rule', {name}),
+  components: ({name}) => t('rename.component', {name}),
+  members: ({name}) => t('rename.member', {name}),
   tokens: ({label, id, user}) => t('rename.token', {name: label || id, user}),
 };
 
-/** An item is null if the user may not read it. @param {Json} preview */
-const losses = (preview) => Object.entries(LINES).flatMap(([kind, line]) => {
-  const shown = preview[kind].filter(Boolean).slice(0, SHOWN_OF_A_KIND).map(line);
-  const count = preview[kind].length - shown.length;
+/** A line for each holder of a grant. An item is null if the user may not read it. @param {Json} grants */
+export const holderLines = (grants) => Object.entries(LINES).flatMap(([kind, line]) => {
+  const shown = grants[kind].filter(Boolean).slice(0, SHOWN_OF_A_KIND).map(line);
+  const count = grants[kind].length - shown.length;
   return count ? [...shown, t(`rename.more ${kind}`, {count})] : shown;
 });
 
 /** @type {(name: string, reader: Reader) => Promise<void>} */
 export async function renameDialog(name, reader) {
   const path = `${repositoryApi(name)}/move`;
-  const lines = losses(await get(path));
+  const lines = holderLines(await get(path));
   const warning = notice(
-      'warn', h('p', null, t('rename.warning')), h('ul', null, lines.map((line) => h('li', null, line))));
+      'info', h('p', null, t('rename.warning')), h('ul', null, lines.map((line) => h('li', null, line))));
   formDialog(
       {
         title: t('rename'),
@@ -54,3 +56,7 @@ export async function renameDialog(name, reader) {
       },
       t('rename'));
 }
+
+/** For the forms that create repositories. @type {() => Field} */
+export const reviveField = () =>
+    ({name: 'revive_grants', type: 'switch', default: false, hint: t('about revive_grants')});
