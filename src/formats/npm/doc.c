@@ -188,22 +188,17 @@ static json_t *manifest_new(const struct npm_release *r)
     return m;
 }
 
-/* Copies the description of the latest version to the top of the document. */
+/* The release has become the latest version. */
 static void describe(json_t *doc, const struct npm_release *r)
 {
-    static const char *const keys[] = { "description", "keywords",      "author", "license",
-                                        "homepage",    "repository",    "bugs",   "contributors",
-                                        "maintainers", "readmeFilename" };
+    json_t *maintainers = json_object_get(r->manifest, "maintainers"), *readme = json_string(r->readme);
 
-    for (unsigned i = 0; i < sizeof keys / sizeof *keys; i++) {
-        json_t *value = json_object_get(r->manifest, keys[i]);
-        if (value)
-            json_object_set(doc, keys[i], value);
-        else if (strcmp(keys[i], "maintainers") != 0)
-            json_object_del(doc, keys[i]);
-    }
-    if (r->readme)
-        json_object_set_new(doc, "readme", json_string(r->readme));
+    npm_doc_describe(doc);
+    if (readme)
+        npm_doc_readme_set(doc, r->version, readme, json_object_get(r->manifest, "readmeFilename"));
+    json_decref(readme);
+    if (maintainers)
+        json_object_set(doc, "maintainers", maintainers);
     if (!json_object_get(doc, "maintainers"))
         json_object_set_new(doc, "maintainers", json_pack("[{s:s, s:s}]", "name", r->user, "email", ""));
 }
@@ -379,6 +374,7 @@ enum err npm_doc_remove(json_t *doc, const char *version, struct why *why)
 
     if (json_object_del(object_of(doc, "versions"), version))
         return fail_because(why, ERR_NOT_FOUND, CAUSE_VERSION_MISSING, "version not found: %.100s", version);
+    npm_doc_readme_drop(doc, version);
     json_object_del(object_of(doc, "time"), version);
     if (!json_object_size(object_of(doc, "versions")))
         json_object_del(doc, "_moved");
@@ -389,6 +385,7 @@ enum err npm_doc_remove(json_t *doc, const char *version, struct why *why)
             json_object_del(tags, tag);
     if (stand_in)
         json_object_set_new(tags, "latest", stand_in);
+    npm_doc_describe(doc);
     return OK;
 }
 

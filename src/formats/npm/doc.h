@@ -82,6 +82,18 @@ bool npm_doc_is_off_latest(const json_t *doc, const char *version);
  * new string, or NULL if there is none. */
 json_t *npm_doc_stand_in(const json_t *doc, const char *limit);
 
+/* --- description.c --- */
+
+#define NPM_README_OWNER "_readmeVersion" /* at the top of a stored document */
+/* Copies the description, the keywords and their like from the latest version to the top of the document. */
+void npm_doc_describe(json_t *doc);
+void npm_doc_readme_set(json_t *doc, const char *version, json_t *readme,
+                        json_t *file_name); /* borrows both */
+/* Removes the readme if it is this version's. Call it while the version still has its tags and its time. */
+void npm_doc_readme_drop(json_t *doc, const char *version);
+/* For a version that was restored or copied from another document: takes its readme along. */
+void npm_doc_readme_take(json_t *doc, const json_t *from, const char *version);
+
 char *npm_time_text(int64_t ms, char ret[32]); /* "2026-03-22T10:00:00.123Z" */
 
 #endif

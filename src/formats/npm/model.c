@@ -87,7 +87,8 @@ static enum err packument_write(const struct releases *all, struct buf *ret)
 
     /* The first releases of an empty document come from another one, which is their `shared`. */
     if (all->count && !json_object_size(versions)) {
-        json_object_update_missing(doc, all->list->shared); /* the description and the readme */
+        json_object_update_missing(doc, all->list->shared); /* such as the maintainers */
+        npm_doc_readme_set(doc, NULL, NULL, NULL);
         json_object_set(json_object_get(doc, "time"), "created",
                         json_object_get(json_object_get(all->list->shared, "time"), "created"));
     }
@@ -103,6 +104,10 @@ static enum err packument_write(const struct releases *all, struct buf *ret)
     json_t *stand_in = json_object_get(all->tags, "latest") ? NULL : npm_doc_stand_in(doc, NULL);
     if (stand_in)
         json_object_set_new(all->tags, "latest", stand_in);
+    npm_doc_describe(doc);
+    for (const struct release *r = all->list; r < all->list + all->count; r++)
+        if (r->shared != doc)
+            npm_doc_readme_take(doc, r->shared, r->version);
     return npm_doc_store(doc, clock_wall_ms(), ret, NULL);
 }
 
