@@ -9,6 +9,7 @@
 #include <raft/uv.h>
 #include <stdatomic.h>
 
+#include "cluster/compaction.h"
 #include "cluster/dependencies.h"
 #include "cluster/durations.h"
 #include "cluster/forward.h"
@@ -237,6 +238,7 @@ struct cluster {
     int64_t set_aside_ms; /* constant after the start */
     struct histogram commit_times;
     struct outbox *outbox;
+    struct compaction compaction;
     struct quarantine quarantine;
     struct stream_route stream_routes[MOST_MEMBERS];
     peer_stream_accept_cb *_Atomic stream_accept;

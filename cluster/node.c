@@ -117,6 +117,7 @@ static int fsm_snapshot_async(struct raft_fsm *fsm, struct raft_buffer *bufs[], 
 
 static int fsm_snapshot_finalize(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigned *count)
 {
+    compaction_snapshot_stored(fsm->data);
     if (*bufs) {
         raft_free((*bufs)[0].base);
         raft_free(*bufs);
@@ -416,6 +417,7 @@ static void on_tick(uv_timer_t *timer)
         health_step(c);
         outbox_step(c);
         bound_log(c);
+        compaction_step(c);
         publish_figures(c);
         c->writer.idle_is_due = true;
     }

@@ -14,6 +14,7 @@
 #include "cluster/internal.h"
 #include "cluster/wire.h"
 #include "pantera/base/clock.h"
+#include "pantera/meta/erasure.h"
 #include "pantera/base/work.h"
 
 struct committed_entry {
@@ -153,12 +154,27 @@ static void rollback_run(struct cluster *c, struct meta *meta)
 
 static void idle_run(struct cluster *c, struct meta *meta)
 {
-    c->writer.has_idle_work = meta_idle(meta);
+    struct writer *w = &c->writer;
+
+    w->has_idle_work = meta_idle(meta);
+    if (w->erasable)
+        meta_erasure_step(meta, w->erasable);
+    w->pending_erasure = meta_erasure_pending(meta);
+}
+
+static void idle_done(struct cluster *c)
+{
+    c->replica.pending_erasure = c->writer.pending_erasure;
 }
 
 static const struct writer_job apply_job = { apply_run, apply_done };
 static const struct writer_job rollback_job = { rollback_run, NULL };
-static const struct writer_job idle_job = { idle_run, NULL };
+static const struct writer_job idle_job = { idle_run, idle_done };
+
+static bool idle_job_has_work(const struct cluster *c)
+{
+    return c->writer.has_idle_work || c->writer.idle_applied != c->replica.applied || compaction_erasable(c);
+}
 
 void writer_step(struct cluster *c)
 {
@@ -176,7 +192,8 @@ void writer_step(struct cluster *c)
     } else if (c->replica.has_open_batch) {
         if (!c->in_flight)
             writer_submit(c, &rollback_job);
-    } else if (w->idle_is_due && (w->has_idle_work || w->idle_applied != c->replica.applied)) {
+    } else if (w->idle_is_due && idle_job_has_work(c)) {
+        w->erasable = compaction_erasable(c);
         w->idle_is_due = false;
         w->idle_applied = c->replica.applied;
         writer_submit(c, &idle_job);

@@ -18,6 +18,7 @@ struct replica_state {
     int schema;
     bool is_below_floor; /* floor.c */
     bool has_open_batch;
+    int64_t pending_erasure; /* as of the last idle job (compaction.c) */
 };
 
 struct writer_job {
@@ -34,7 +35,8 @@ struct writer {
     size_t backlog_bytes;
     bool idle_is_due; /* each tick sets it */
     bool has_idle_work;
-    uint64_t idle_applied; /* the replica's last entry when the idle job began */
+    int64_t erasable, pending_erasure; /* the idle job's argument, and its result */
+    uint64_t idle_applied;             /* the replica's last entry when the idle job began */
     bool is_stopped;
     uv_sem_t stopped;
 };

@@ -116,6 +116,7 @@ static const struct admission {
     { free_version_post, admits_freer },
     { deletions_undo, deletions_undo_admits },
     { deletions_purge, deletions_purge_admits },
+    { deletions_purge_preview, deletions_purge_admits },
     { packages_yank_post, admits_state_change },
     { packages_status_put, admits_state_change },
 };

@@ -9,6 +9,7 @@
 #include "api/hosting/hooks.h"
 #include "api/internal.h"
 #include "api/policy/waiting_fixes.h"
+#include "api/repositories/purge.h"
 #include "api/webhooks/webhooks.h"
 #include "pantera/auth/admin_reset.h"
 #include "pantera/auth/directory.h"

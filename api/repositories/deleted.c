@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists, restores and purges deleted files that a repository still keeps (pantera/meta/artifacts/deleted.h),
+/* Lists and restores deleted files that a repository still keeps (pantera/meta/artifacts/deleted.h),
  * and frees the versions of deleted files for other content. */
 #include "pantera/meta/artifacts/deleted.h"
 #include "pantera/meta/artifacts/deletion.h"
@@ -9,6 +9,7 @@
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
 #include "api/repositories/group_names.h"
+#include "api/repositories/purge.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
@@ -47,9 +48,8 @@ static const char *marker_of(struct arena *a, const struct deleted_row *row)
     return base64url_encode(a, text, strlen(text));
 }
 
-/* As artifacts_path, but people can also name an image by its tag or digest. */
-static const char *path_read(struct http_request *req, const struct repo *repo, const char *text,
-                             enum artifacts_path_kind kind)
+const char *deleted_path(struct http_request *req, const struct repo *repo, const char *text,
+                         enum artifacts_path_kind kind)
 {
     return artifacts_path(
         req, text && *type_versions(repo->type) ? image_name_to_path(&req->arena, text) : text, kind);
@@ -72,7 +72,7 @@ void deleted_get(struct http_request *req)
     struct arena *a = &req->arena;
     const struct repo *repo = artifacts_repo(req, REPO_READ);
     const char *text = query_get(a, req->query, "path");
-    const char *path = repo ? path_read(req, repo, text ? text : "", PATH_ROOT_TOO) : NULL;
+    const char *path = repo ? deleted_path(req, repo, text ? text : "", PATH_ROOT_TOO) : NULL;
     struct deleted_row after, *rows = arena_alloc(a, ROWS * sizeof *rows);
 
     if (!path)
@@ -142,7 +142,7 @@ void restore_files_post(struct http_request *req)
     const json_t *id = json_object_get(req->call->body, "id");
     struct why why;
 
-    if (!format || !(path = path_read(req, repo, text, PATH_ANY)) || group_refuse(req, repo))
+    if (!format || !(path = deleted_path(req, repo, text, PATH_ANY)) || group_refuse(req, repo))
         return;
     if (format->rules.is_its_files)
         way->restore = format->restore;
@@ -153,49 +153,6 @@ void restore_files_post(struct http_request *req)
         package_restore(req, repo, path, way, on_restored);
     else
         reply_refuse(req, e, &why);
-}
-
-static void on_purged(struct http_request *req, json_t *result)
-{
-    reply_done(req, 200, json_incref(result));
-}
-
-static void namesake_warn(struct http_request *req, const char *name)
-{
-    struct deletion d;
-
-    if (may(req->principal, PERM_REPO_REMOVE) &&
-        deleted_repositories_named(worker_of(req)->reader, &req->arena, name, 1, &d))
-        reply_warn(req,
-                   "this leaves the files of an earlier repository with this name; purge those with "
-                   "`pantera deletion purge %lld`",
-                   (long long)d.id);
-}
-
-void deleted_purge_post(struct http_request *req)
-{
-    const struct repo *repo = artifacts_repo(req, REPO_DELETE);
-    const char *text = json_string_at(req->call->body, "path");
-    const char *path = repo ? path_read(req, repo, text ? text : "", text ? PATH_ANY : PATH_ROOT_TOO) : NULL;
-
-    if (!path || group_refuse(req, repo))
-        return;
-    if (type_has_parts(repo->type) && image_reference_at(&req->arena, path).package) {
-        reply_fail_input(req, "path",
-                         "this would leave the image's layers. Find its deletion with `pantera deletion list "
-                         "%s`, and purge that",
-                         repo->name);
-    } else if (json_flag_at(req->call->body, "dry_run")) {
-        struct deleted_sum sum =
-            deleted_add_up(worker_of(req)->reader, &req->arena, repo->id, path, INT64_MAX);
-        namesake_warn(req, repo->name);
-        reply_json(req, 200,
-                   json_pack("{s:I, s:I, s:b}", "files", (json_int_t)sum.files, "bytes",
-                             (json_int_t)sum.bytes, "more", sum.is_partial));
-    } else {
-        api_propose(req, "deleted.purge",
-                    json_pack("{s:I, s:s}", "repo_id", (json_int_t)repo->id, "path", path), on_purged);
-    }
 }
 
 static void on_freed(struct http_request *req, json_t *result)
@@ -237,7 +194,7 @@ void free_version_post(struct http_request *req)
     const char *version = json_string_at(req->call->body, "version");
     const char *member = json_string_at(req->call->body, "member");
 
-    if (!repo || (text && !(path = path_read(req, repo, text, PATH_ANY))))
+    if (!repo || (text && !(path = deleted_path(req, repo, text, PATH_ANY))))
         return;
     bool is_group = repository_kind(repo) == REPO_GROUP;
     if (member && (!is_group || path || package || version)) {

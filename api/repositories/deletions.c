@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists, undoes and purges deletions. A *deletion* is the record of what one request or retention run has
+/* Lists and undoes deletions. A *deletion* is the record of what one request or retention run has
  * deleted (pantera/meta/artifacts/deletion.h): either some files, or a whole repository. While it is *kept*,
- * it can be undone. A *purge* ends that early, and frees the space.
+ * it can be undone. A *purge* ends that early (purge.c).
  *
  *   undo of files          files_undo → deletion_undo restores one page → on_files_undone replies with a
  *                          marker
  *   undo of a repository   repository_undo checks the name and the storage → repo.restore →
  *                          on_repository_restored
- *   purge                  shared_parts_find looks for layers that other deleted images need → purge_propose
- *                          → deletion.purge → on_purged
  *
  * The functions *_admits check the permissions of these routes. */
 #include <stdio.h>
@@ -18,8 +16,8 @@
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
 #include "api/repositories/group_names.h"
+#include "api/repositories/purge.h"
 #include "api/repositories/repositories.h"
-#include "api/repositories/shared_parts.h"
 #include "pantera/auth/access.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
@@ -52,7 +50,7 @@ static bool may_see_deletion(struct http_request *req, const struct deletion *d)
 
 /* These return false if the error has been sent. */
 
-static bool deletion_find(struct http_request *req, struct deletion *ret)
+bool deletion_find(struct http_request *req, struct deletion *ret)
 {
     struct meta_reader *r = worker_of(req)->reader;
     struct deletion whole;
@@ -499,57 +497,4 @@ void deletions_undo(struct http_request *req)
     } else {
         files_undo(req, &d);
     }
-}
-
-/* --- purging --- */
-
-static void on_purged(struct http_request *req, json_t *result)
-{
-    reply_done(req, 200, json_incref(result));
-}
-
-static void purge_propose(struct http_request *req, enum err e, const struct why *why,
-                          const struct shared_parts *shared)
-{
-    const struct deletion *d = req->context;
-    size_t count = json_array_size(shared->needs);
-
-    if (e != OK) {
-        reply_fail(req, e, why);
-        return;
-    }
-    if (count > 0) {
-        json_int_t manifest_id =
-            json_integer_value(json_object_get(json_array_get(shared->needs, 0), "manifest_id"));
-        reply_warn(req, "%zu %s kept, because other deleted images need %s, such as those of deletion %lld",
-                   count, count == 1 ? "layer is" : "layers are", count == 1 ? "it" : "them",
-                   (long long)deleted_deletion_id(worker_of(req)->reader, manifest_id));
-    }
-    api_propose(req, "deletion.purge",
-                json_pack("{s:I, s:O*, s:I}", "id", (json_int_t)d->id, "needs", shared->needs, "checked_id",
-                          (json_int_t)shared->checked_id),
-                on_purged);
-}
-
-void deletions_purge(struct http_request *req)
-{
-    struct deletion d;
-    struct why why;
-
-    if (!deletion_find(req, &d))
-        return;
-    if (strcmp(d.state, DELETION_UNDONE) == 0) {
-        fail(&why, ERR_CONFLICT, "deletion %lld has been undone, so it has nothing left to purge",
-             (long long)d.id);
-        reply_refuse(req, ERR_CONFLICT, &why);
-        return;
-    }
-    const struct repo *repo =
-        d.is_of_repository ? NULL : registry_repo(worker_of(req)->registry, d.repository);
-    const struct format *format = repo ? format_find(repo->format) : NULL;
-    req->context = arena_memdup(&req->arena, &d, sizeof d);
-    if (is_kept(&d) && format && format->needs)
-        shared_parts_find(req, d.id, format, purge_propose);
-    else
-        purge_propose(req, OK, NULL, &(struct shared_parts){ 0 });
 }

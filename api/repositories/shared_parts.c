@@ -3,25 +3,29 @@
  *
  *     shared_parts_find -> manifest_next -> manifest_look (pool) -> on_looked -> manifest_next -> ...
  *
- * A *need* says that a manifest of another deletion refers to a layer of this one. One search reads at
- * most STEP_MANIFESTS manifests. If more may be left, its result has the id of the last one read. */
+ * A *need* says that a deleted manifest refers to a layer that the search is about. One search reads at
+ * most PARTS_MANIFESTS_MAX manifests. If more may be left, its result has the id of the last one read. */
 #include "api/repositories/shared_parts.h"
 
+#include <string.h>
+
 #include "pantera/base/json.h"
+#include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/deletion.h"
 #include "pantera/registry/restore.h"
 #include "pantera/registry/task.h"
 
-enum { STEP_MANIFESTS = 100, STEP_PARTS = 100, MANIFEST_BYTES_MAX = MIB(8) };
+enum { STEP_PARTS = 100, MANIFEST_BYTES_MAX = MIB(8) };
 
 struct search {
     struct request_task task;
-    int64_t deletion_id;
+    int64_t deletion_id; /* The search is about the layers of this deletion, ... */
+    int64_t repo_id;     /* ... or else about those that this repository has. */
     const struct format *format;
     shared_parts_cb *done;
     json_t *needs, *seen_paths;
 
-    int64_t manifest_ids[STEP_MANIFESTS];
+    int64_t manifest_ids[PARTS_MANIFESTS_MAX];
     unsigned count, read_count;
     struct deleted_row manifest; /* the one that is being read */
     struct format_needs mentioned;
@@ -29,7 +33,7 @@ struct search {
 
 static void search_end(struct search *s, enum err e, const struct why *why)
 {
-    bool more = s->read_count < s->count || s->count == STEP_MANIFESTS;
+    bool more = s->read_count < s->count || s->count == PARTS_MANIFESTS_MAX;
     const struct shared_parts found = { s->needs, more ? s->manifest.id : 0 };
 
     if (s->task.req)
@@ -51,14 +55,21 @@ static enum err manifest_look(int fd, struct why *why, void *arg)
     return e;
 }
 
+static bool is_wanted(struct search *s, const char *path)
+{
+    struct meta_reader *reader = s->task.worker->reader;
+
+    if (s->deletion_id)
+        return deletion_kept_part(reader, &s->task.arena, s->deletion_id, path, &(struct deletion_file){ 0 });
+    return artifact_get(reader, &s->task.arena, s->repo_id, path, &(struct artifact_row){ 0 }) == OK;
+}
+
 static void need_note(struct search *s, const char *path)
 {
-    struct deletion_file part;
-
     if (json_object_get(s->seen_paths, path))
         return;
     json_object_set_new(s->seen_paths, path, json_true());
-    if (deletion_kept_part(s->task.worker->reader, &s->task.arena, s->deletion_id, path, &part))
+    if (is_wanted(s, path))
         json_array_append_new(
             s->needs, json_pack("{s:I, s:s}", "manifest_id", (json_int_t)s->manifest.id, "path", path));
 }
@@ -92,16 +103,35 @@ static void manifest_next(struct search *s)
     search_end(s, OK, NULL);
 }
 
-void shared_parts_find(struct http_request *req, int64_t deletion_id, const struct format *format,
-                       shared_parts_cb *done)
+static struct search *search_new(struct http_request *req, const struct format *format, shared_parts_cb *done)
 {
     struct search *s = task_new(sizeof *s, req, NULL);
 
-    s->deletion_id = deletion_id;
     s->format = format;
     s->done = done;
     s->needs = json_in(&s->task.arena, json_array());
     s->seen_paths = json_in(&s->task.arena, json_object());
-    s->count = deletion_other_manifests(s->task.worker->reader, deletion_id, STEP_MANIFESTS, s->manifest_ids);
+    return s;
+}
+
+void shared_parts_find(struct http_request *req, int64_t deletion_id, const struct format *format,
+                       shared_parts_cb *done)
+{
+    struct search *s = search_new(req, format, done);
+
+    s->deletion_id = deletion_id;
+    s->count =
+        deletion_other_manifests(s->task.worker->reader, deletion_id, PARTS_MANIFESTS_MAX, s->manifest_ids);
+    manifest_next(s);
+}
+
+void used_parts_find(struct http_request *req, int64_t repo_id, const int64_t *manifest_ids, unsigned count,
+                     const struct format *format, shared_parts_cb *done)
+{
+    struct search *s = search_new(req, format, done);
+
+    s->repo_id = repo_id;
+    s->count = count;
+    memcpy(s->manifest_ids, manifest_ids, count * sizeof *manifest_ids);
     manifest_next(s);
 }

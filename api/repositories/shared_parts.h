@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds the layers of a deletion that the images of other deletions need.
+/* Finds the layers of a deletion that other images need, whether these are deleted or not.
  * Why:     a shared layer belongs to the deletion that removed its last image. Purging that deletion must
  *          not make the earlier ones unrecoverable.
  * Threads: the worker's loop. */
@@ -7,6 +7,8 @@
 #define API_REPOSITORIES_SHARED_PARTS_H
 
 #include "pantera/format.h"
+
+enum { PARTS_MANIFESTS_MAX = 100 }; /* that one search reads */
 
 /* Both are arguments of deletion.purge (pantera/meta/artifacts/deletion.h). */
 struct shared_parts {
@@ -20,5 +22,9 @@ typedef void shared_parts_cb(struct http_request *req, enum err e, const struct 
 /* Reads the next few manifests. Calls `done` once, unless the client disconnects. */
 void shared_parts_find(struct http_request *req, int64_t deletion_id, const struct format *format,
                        shared_parts_cb *done);
+/* The same for the parts of these deleted manifests that the repository still has, because stored images
+ * need them. */
+void used_parts_find(struct http_request *req, int64_t repo_id, const int64_t *manifest_ids, unsigned count,
+                     const struct format *format, shared_parts_cb *done);
 
 #endif

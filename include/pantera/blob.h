@@ -96,7 +96,9 @@ enum blob_verdict blob_probe_summary(void);
 /* Keeps the cache of `folder` open until blob_cache_close, so that it gives way on a full disk even if no
  * store uses it. NULL: there is no such folder. */
 struct blob_cache *blob_cache_hold(const char *folder, uint64_t most_bytes);
-void blob_cache_close(struct blob_cache *c);  /* NULL is fine */
+void blob_cache_close(struct blob_cache *c); /* NULL is fine */
+/* Deletes the copies for whose keys `keeps` returns false. Blocks. */
+void blob_cache_sift(struct blob_cache *c, bool (*keeps)(const char *key, void *arg), void *arg);
 uint64_t blob_cache_used(const char *folder); /* The cache could give way by so many bytes. */
 
 /* Call it before an upload, and again while the upload's bytes arrive: does the volume have room

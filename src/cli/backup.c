@@ -228,6 +228,8 @@ int cli_backup_restore(struct cli *cli, int argc, char **argv)
                   "without_secrets", cli_option(cli, "without-secrets") != NULL);
     if (cli_option(cli, "time"))
         json_object_set_new(order, "time", json_string(clock_rfc3339_ms(time_ms, time)));
+    if (cli_option(cli, "include-purged"))
+        json_object_set_new(order, "include_purged", json_true());
     if (cli_option(cli, "no-reapply"))
         json_object_set_new(order, "reapply", json_false());
     if (cli_option(cli, "dry-run"))

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `pantera deletion`, `pantera repo purge` and `pantera package restore`: list, undo and purge deletions. */
+/* `pantera deletion` and `pantera package restore`: list and undo deletions. */
 #include "src/cli/deletions.h"
 
 #include <string.h>
@@ -19,7 +19,7 @@ static long long number_at(const json_t *object, const char *key)
     return json_integer_value(json_object_get(object, key));
 }
 
-static const char *files_text(struct cli *cli, long long count)
+const char *cli_files_text(struct cli *cli, long long count)
 {
     return arena_printf(&cli->arena, "%lld %s", count, count == 1 ? "file" : "files");
 }
@@ -42,9 +42,7 @@ static json_t *pages_get(struct cli *cli, const char *path, int *ret_exit)
     return items;
 }
 
-/* Each step of an undo or a purge can be repeated, so the command outlasts a failover. The arena owns the
- * response. NULL: the error has been printed. */
-static json_t *step_send(struct cli *cli, const char *path, const json_t *body, int *ret_exit)
+json_t *deletion_step_send(struct cli *cli, const char *path, const json_t *body, int *ret_exit)
 {
     const char *text = body ? json_text(&cli->arena, json_deep_copy(body)) : NULL;
 
@@ -163,7 +161,7 @@ int cli_deletion_show(struct cli *cli, int argc, char **argv)
                                 json_get_text(deletion, "by")));
     cli_print_line(arena_printf(&cli->arena, "Reason:      %s", json_get_text(deletion, "reason")));
     cli_print_line(arena_printf(&cli->arena, "Size:        %s, %s",
-                                files_text(cli, number_at(deletion, "files")),
+                                cli_files_text(cli, number_at(deletion, "files")),
                                 cli_size_text(&cli->arena, (double)number_at(deletion, "bytes"))));
     if (json_array_size(files) > 0) {
         cli_print_line("");
@@ -214,7 +212,7 @@ static int undo_run(struct cli *cli, const char *id, json_t *items)
     int code;
 
     for (bool more = true; more;) {
-        const json_t *answer = step_send(cli, path_of(cli, id, "/undo"), body, &code);
+        const json_t *answer = deletion_step_send(cli, path_of(cli, id, "/undo"), body, &code);
         if (!answer && (code == CLI_UNAVAILABLE || json_object_get(body, "marker")) &&
             !cli_option(cli, "dry-run"))
             cli_say("some versions may be back already; run the command again to restore the rest");
@@ -248,6 +246,8 @@ static json_t *retrieval_run(struct cli *cli, int argc, char **argv, int *ret_ex
                               argv[1], "version", argc > 2 && strcmp(argv[2], "*") != 0 ? argv[2] : NULL,
                               "backup", cli_option(cli, "backup"), "storage", cli_option(cli, "storage"),
                               "from", cli_option(cli, "from"), "dry_run", cli_option(cli, "dry-run") != NULL);
+    if (cli_option(cli, "include-purged"))
+        json_object_set_new(order, "include_purged", json_true());
     const json_t *started = json_in(&cli->arena, cli_must(cli, "POST", "/backups/retrieve", order, ret_exit));
 
     if (!started)
@@ -286,76 +286,4 @@ int cli_package_restore(struct cli *cli, int argc, char **argv)
         return outcomes_show(cli, items);
     cli_say("nothing is missing. To look in older backups, name a version, or use --backup");
     return CLI_OK;
-}
-
-/* --- purging --- */
-
-static int purge_run(struct cli *cli, const char *path, const json_t *body)
-{
-    long long files = 0, freed_bytes = 0;
-    int code;
-
-    for (bool more = true; more;) {
-        const json_t *answer = step_send(cli, path, body, &code);
-        if (!answer)
-            return code;
-        files += number_at(answer, "files");
-        freed_bytes += number_at(answer, "freed_bytes");
-        more = json_flag_at(answer, "more");
-    }
-    cli->result = json_in(&cli->arena, json_pack("{s:I, s:I}", "files", files, "freed_bytes", freed_bytes));
-    if (cli->json)
-        return CLI_OK;
-    if (freed_bytes == 0)
-        printf("%s purged\n", files_text(cli, files));
-    else
-        printf("%s purged; the garbage collector will free %s\n", files_text(cli, files),
-               cli_size_text(&cli->arena, (double)freed_bytes));
-    return CLI_OK;
-}
-
-/* Prints or confirms a purge, and then runs it. `preview` has the numbers. */
-static int purge(struct cli *cli, const char *what, json_t *preview, const char *path, const json_t *body)
-{
-    if (cli_option(cli, "dry-run")) {
-        cli->result = preview;
-        if (!cli->json)
-            cli_print_line(arena_printf(&cli->arena, "would purge %s", what));
-        return CLI_OK;
-    }
-    const char *warning = arena_printf(&cli->arena, "This purges %s. It cannot be undone.", what);
-    return cli_confirm_deletions(cli, warning) ? purge_run(cli, path, body) : CLI_FAILED;
-}
-
-int cli_deletion_purge(struct cli *cli, int argc, char **argv)
-{
-    int code;
-    json_t *deletion = json_in(&cli->arena, cli_must(cli, "GET", path_of(cli, argv[0], ""), NULL, &code));
-
-    if (!deletion)
-        return code;
-    bool is_of_repository = strcmp(json_get_text(deletion, "kind"), "repository") == 0;
-    const char *what = arena_printf(
-        &cli->arena, is_of_repository ? "%s with the repository '%s'" : "%s of '%s'",
-        files_text(cli, number_at(deletion, "kept_files")), json_get_text(deletion, "repository"));
-    return purge(cli, what, deletion, path_of(cli, argv[0], "/purge"), NULL);
-}
-
-int cli_repo_purge(struct cli *cli, int argc, char **argv)
-{
-    const char *path = cli_path(cli, "repositories", argv[0], "/purge");
-    json_t *body =
-        json_in(&cli->arena, json_pack("{s:s*, s:b}", "path", argc > 1 ? argv[1] : NULL, "dry_run", true));
-    int code;
-    json_t *preview = step_send(cli, path, body, &code);
-
-    if (!preview)
-        return code;
-    json_object_del(body, "dry_run");
-    const char *what = arena_printf(&cli->arena, "%s%s (%s) that %s deleted from '%s'",
-                                    json_flag_at(preview, "more") ? "at least " : "",
-                                    files_text(cli, number_at(preview, "files")),
-                                    cli_size_text(&cli->arena, (double)number_at(preview, "bytes")),
-                                    number_at(preview, "files") == 1 ? "was" : "were", argv[0]);
-    return purge(cli, what, preview, path, body);
 }

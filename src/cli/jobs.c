@@ -120,6 +120,9 @@ static void differences_show(struct cli *cli, const json_t *progress)
     difference_show(cli, progress, "lost_uploads", "uploads that are lost");
     difference_show(cli, progress, "returning_deleted", "deleted versions that return");
     difference_show(cli, progress, "returning_yanked", "yanked versions that return");
+    if (json_get_nested(progress, "differences.left_out"))
+        difference_show(cli, progress, "left_out",
+                        "purged versions that are left out, unless you restore with --include-purged");
     if (json_get_nested(progress, "differences.purged"))
         difference_show(cli, progress, "purged", "purged versions that may be missing");
 }

@@ -309,6 +309,18 @@ int cli_repo_deleted(struct cli *cli, int argc, char **argv)
                 : code;
 }
 
+int cli_repo_purged(struct cli *cli, int argc, char **argv)
+{
+    static const char *const columns[] = { "NAME:name", "PATH:path", "SHA-256:sha256", "PURGED:purged",
+                                           NULL };
+    const char *path = arena_printf(&cli->arena, "%s/purged?path=%s", path_of(cli, argv[0]),
+                                    argc > 1 ? cli_escape(cli, argv[1]) : "");
+    int code;
+    json_t *rows = marked_pages(cli, path, NULL, &code);
+
+    return rows ? cli_show(cli, rows, columns) : code;
+}
+
 /* Repeats a request until it has handled all files, and prints "N files DONE". Takes `body`. */
 static int files_request(struct cli *cli, const char *repo, const char *action, json_t *body,
                          const char *done)

@@ -23,6 +23,7 @@
 #include "pantera/format/clients.h"
 #include "pantera/jobs.h"
 #include "pantera/meta/artifacts/package.h"
+#include "pantera/meta/artifacts/purge.h"
 #include "pantera/meta/search/summary.h"
 #include "pantera/packages/model.h"
 #include "pantera/registry.h"
@@ -171,12 +172,16 @@ static void index_load(void)
     bool lacks_description =
         json_object_get(current.result, "path") && !json_object_get(current.result, "description");
 
-    if (repo && repository_kind(repo) == REPO_LOCAL && model_has_package_documents(model) &&
-        (model->can_yank || lacks_description))
+    if (repo && purged_listing_exists(current.run->worker->reader, repo->id)) {
+        failure_note(ERR_UNAVAILABLE); /* The index may still have a purged description. */
+        package_end();
+    } else if (repo && repository_kind(repo) == REPO_LOCAL && model_has_package_documents(model) &&
+               (model->can_yank || lacks_description)) {
         registry_load(current.run->worker, repo, model->path(&current.run->arena, current.subject->name),
                       model->limit, on_index_loaded, NULL);
-    else
+    } else {
         package_end();
+    }
 }
 
 /* --- the file --- */

@@ -17,6 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "pantera/base/buf.h"
 #include "pantera/base/disk.h"
 #include "pantera/base/err.h"
 #include "pantera/base/fault.h"
@@ -413,6 +414,36 @@ int blob_cache_get(struct blob_cache *c, const char *key)
 void blob_cache_drop(struct blob_cache *c, const char *key)
 {
     remove_victims(c, entry_take(c, key));
+}
+
+/* Copies the keys of one chain of the table, so that nobody waits for the lock while they are checked. False:
+ * the table has no such chain. If the table grows meanwhile, entries only move to later chains. */
+static bool chain_keys(struct blob_cache *c, size_t bucket, struct buf *ret)
+{
+    pthread_mutex_lock(&c->lock);
+    bool exists = bucket < c->bucket_count;
+    for (const struct entry *e = exists ? c->buckets[bucket] : NULL; e; e = e->chain)
+        (void)buf_add(ret, e->name, NAME_BYTES);
+    pthread_mutex_unlock(&c->lock);
+    for (size_t i = 0; i < ret->length; i++)
+        if (ret->data[i] == '_')
+            ret->data[i] = '/';
+    return exists;
+}
+
+void blob_cache_sift(struct blob_cache *c, bool (*keeps)(const char *key, void *arg), void *arg)
+{
+    struct buf keys;
+
+    blob_cache_scan(c);
+    buf_init(&keys, SIZE_MAX);
+    for (size_t bucket = 0; chain_keys(c, bucket, &keys); bucket++) {
+        for (size_t at = 0; at < keys.length; at += NAME_BYTES)
+            if (!keeps(keys.data + at, arg))
+                blob_cache_drop(c, keys.data + at);
+        keys.length = 0;
+    }
+    buf_free(&keys);
 }
 
 uint64_t blob_cache_bytes(struct blob_cache *c)

@@ -51,7 +51,8 @@ struct shared {
      * copy waits for it. */
     pthread_mutex_t inspecting;
     atomic_uint copies_waiting;
-    atomic_bool wal_was_held; /* by a copy or an inspection, so its file may be larger than writes need */
+    atomic_bool wal_was_held;   /* by a copy or an inspection, so its file may be larger than writes need */
+    atomic_bool wal_has_traces; /* of purged rows (erasure.c) */
     char dir[];
 };
 
@@ -309,6 +310,11 @@ void wal_committed(void)
     atomic_fetch_add(&commits, 1);
 }
 
+void wal_truncate_soon(const char *dir)
+{
+    shared_of(dir)->wal_has_traces = true;
+}
+
 void checkpointer_open(struct checkpointer *c, const char *dir)
 {
     *c = (struct checkpointer){ .db = open_plain(dir, SQLITE_OPEN_READWRITE), .shared = shared_of(dir) };
@@ -349,11 +355,12 @@ void checkpointer_step(struct checkpointer *c)
         checkpoint(c->db, SQLITE_CHECKPOINT_PASSIVE, &pages, &done);
         if (wal_bytes <= WAL_BYTES_KEPT)
             c->shared->wal_was_held = false;
-        bool shrinks = c->shared->wal_was_held; /* not always: a file that must grow again slows writes */
+        /* not always: a file that must grow again slows writes */
+        bool shrinks = c->shared->wal_was_held || c->shared->wal_has_traces;
         if ((shrinks || pages > WAL_PAGES_TOO_MANY) && pthread_mutex_trylock(&c->shared->inspecting) == 0) {
             catch_up(c, pages);
             if (checkpoint_blocking(c->db, shrinks ? SQLITE_CHECKPOINT_TRUNCATE : SQLITE_CHECKPOINT_RESTART))
-                c->shared->wal_was_held = false;
+                c->shared->wal_was_held = c->shared->wal_has_traces = false;
             pthread_mutex_unlock(&c->shared->inspecting);
         }
         c->seen = atomic_load(&commits);

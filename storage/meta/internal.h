@@ -65,6 +65,7 @@ struct meta {
     struct connection connection;
     char *dir, *path;
     uint64_t applied, stored_applied;
+    int64_t erasing;       /* the generation of the last erasure step (erasure.c) */
     uint64_t idle_applied; /* `applied` at the last meta_idle */
     uint64_t next_batch_id;
     struct meta_history history;
@@ -119,9 +120,10 @@ struct checkpointer {
 };
 void checkpointer_open(struct checkpointer *c, const char *dir);
 void checkpointer_step(struct checkpointer *c);
-void wal_begin(struct connection *c); /* begins a transaction of the writer, after a waiting checkpoint */
-void wal_watch(struct connection *c); /* for the writer: leaves checkpoints to the checkpointer thread */
-void wal_committed(void);             /* after each COMMIT of the writer */
+void wal_begin(struct connection *c);    /* begins a transaction of the writer, after a waiting checkpoint */
+void wal_watch(struct connection *c);    /* for the writer: leaves checkpoints to the checkpointer thread */
+void wal_truncate_soon(const char *dir); /* The checkpointer empties the file after the next commit. */
+void wal_committed(void);                /* after each COMMIT of the writer */
 
 /* change.c: holds the generations of every row that the changeset touches, until the commit. */
 void change_hold_generations(struct meta *m, const void *changeset, int size);

@@ -165,6 +165,7 @@ struct meta *meta_open(const char *dir)
     /* NORMAL is enough: the log is synced by a quorum and replayed from the applied index. */
     connection_exec(db, "PRAGMA journal_mode = WAL");
     connection_exec(db, "PRAGMA synchronous = NORMAL");
+    connection_exec(db, "PRAGMA secure_delete = ON"); /* for purges (erasure.c) */
     wal_watch(&m->connection);
     connection_exec(db, "PRAGMA cache_size = -8192");
     connection_exec(db, "PRAGMA temp_store = MEMORY"); /* else each savepoint writes its pages to a file */

@@ -304,7 +304,7 @@ def test_a_late_export_delivers_and_a_repeated_one_undoes_no_deletion(place, kin
     gap.take_in("first")
     assert "has been deleted or replaced since" in gap.cli.err
     gap.offers("1.1.0", "1.2.0")
-    gap.take_in("first", "--restore")
+    gap.take_in("first", "--restore", "--include-purged")
     gap.offers("1.0.0", "1.1.0", "1.2.0")
 
 

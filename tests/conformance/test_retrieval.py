@@ -38,7 +38,7 @@ def name_of(watched, version=None):
 def expect_restore(watched, *name):
     watched.deletions.purge()
     assert watched.seen()["files"] != watched.before["files"]
-    outcomes = watched.place.cli.json("package", "restore", watched.repo, *name)
+    outcomes = watched.place.cli.json("package", "restore", watched.repo, *name, "--include-purged")
     assert outcomes and watched.seen() == watched.before
     assert not watched.deletions.kept()
 

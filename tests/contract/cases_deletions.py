@@ -6,6 +6,9 @@ DELETION = {"id": int, "kind": str, "repository": str, "type": str, "state": str
             "request_id": str, "deleted": TIME, "until": (str, None), "first": (str, None), "files": int,
             "bytes": int, "kept_files": int}
 PURGE = {"files": int, "freed_bytes": int, "more": bool}
+PREVIEW = {"files": int, "bytes": int, "more": bool, "remains": {
+    "items": list, "total": int, "unreadable": int, "complete": bool, "backups": list,
+    "erased_within_seconds": (int, None)}}
 MISSING = "/deletions/999999999"
 
 
@@ -85,7 +88,27 @@ def _(s):
 def _(s):
     repo, _ = deleted(s)
     path = f"/repositories/{repo}/purge"
-    assert s.expect(200, "POST", path, {"dry_run": True}).json() == {"files": 1, "bytes": 1, "more": False}
+    assert s.expect(200, "POST", path, {"dry_run": True}, PREVIEW).json()["files"] == 1
     assert s.expect(200, "POST", path, {"path": "a"}, PURGE).json()["files"] == 1
     s.expect(400, "POST", path, {"path": 1})
     s.expect(404, "POST", f"/repositories/{s.name('repo')}/purge", {})
+
+
+@case("POST /deletions/:id/purge/preview", "200, 403, 404")
+def _(s):
+    _, path = deleted(s)
+    s.expect(403, "POST", f"{path}/purge/preview", as_=reader(s))
+    assert s.expect(200, "POST", f"{path}/purge/preview", shape=PREVIEW).json()["files"] == 1
+    assert s.expect(200, "GET", path).json()["state"] == "kept"
+    s.expect(404, "POST", f"{MISSING}/purge/preview")
+
+
+@case("GET /repositories/:name/purged", "200, 400, 404")
+def _(s):
+    repo, deletion = deleted(s)
+    s.expect(200, "POST", f"{deletion}/purge")
+    path, record = f"/repositories/{repo}/purged", {"name": str, "path": str, "sha256": str, "purged": TIME}
+    assert [item["path"] for item in s.expect(200, "GET", path, shape=page(record)).json()["items"]] == ["a"]
+    assert not s.expect(200, "GET", f"{path}?path=b").json()["items"]
+    s.expect(400, "GET", f"{path}?marker=x")
+    s.expect(404, "GET", f"/repositories/{s.name('repo')}/purged")

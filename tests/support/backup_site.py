@@ -69,11 +69,11 @@ class BackupSite:
         wait_until("no garbage", lambda: figure_of(self.admin, "pantera_store_garbage_objects") == 0)
 
     def restore(self, first, *words, code=0):
-        """Restores a backup of `first` with the command line. Returns its messages."""
+        """Restores a backup of `first` with the command line. Returns its messages, and sets `report`."""
         key_file = pathlib.Path(self.node.dir, "saved.key")
         key_file.write_text(first.key(), encoding="ascii")
         cli = self.cli()
-        cli("backup", "restore", "backups", *words, "--key-file", str(key_file), code=code)
+        self.report = cli("backup", "restore", "backups", *words, "--key-file", str(key_file), code=code)
         self.sign_in()
         return cli.err
 

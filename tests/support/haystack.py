@@ -67,6 +67,8 @@ ROWS = [
     ("deleted_artifact", PAST_LONG_PAGE, {
         "id": f"{2 * FIRST_ID} - n", "repo_id": repo("tools"), "path": "word", "deleted_ms": "time",
         "blob_id": "(SELECT min(id) FROM blob)", "until_ms": f"{FUTURE}", "deletion_id": f"{FIRST_ID + 1}"}),
+    ("purged_file", PAST_LONG_PAGE, {"repo_id": repo("tools"), "path": "word", "sha256": "zeroblob(32)",
+                                     "is_part": "0", "purged_ms": "time"}),
     ("deletion_file", PAST_LONG_PAGE, {"deletion_id": f"{FIRST_ID + 1}", "file_id": f"{2 * FIRST_ID} - n",
                                        "unit": "word", "path": "word"}),
     ("tag_change", PAST_PAGE, {"id": ID, "repo_id": repo("images"), "package": "'app'", "tag": "word",

@@ -1,34 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // One deletion: who deleted what, when and why, with the buttons to undo or purge it.
-import {call, get} from '../../api.js';
-import {action, confirmed, facts, repositoryUrl, row, screen, tag, tell} from '../../components.js';
+import {get} from '../../api.js';
+import {action, facts, repositoryUrl, row, screen, tag} from '../../components.js';
 import {h} from '../../dom.js';
-import {dateTime, number, size, t} from '../../texts.js';
+import {dateTime, size, t} from '../../texts.js';
 import {card} from '../../ui/parts.js';
 
 import {amountText, markedList, stateTag, subjectText} from './list.js';
+import {mayPurge, previewPurge} from './purge.js';
 import {mayUndo, previewUndo} from './undo.js';
-
-/** @type {(deletion: Json, reader: Reader) => boolean} */
-function mayPurge({kind, repository, state}, reader) {
-  if (state !== 'kept') return false;
-  if (kind === 'repository') return reader.may('api_repository_permissions', 'delete');
-  return reader.may('api_repository_permissions', 'update') && reader.mayRepo(repository, 'delete');
-}
-
-/** @type {(deletion: Json, reader: Reader) => Promise<void>} */
-async function purge({id, kind, repository, kept_files: count}, reader) {
-  const files = t(count === 1 ? 'one file' : 'n files', {n: number(count)});
-  if (!await confirmed(t(`purge.ask.${kind}`, {name: repository, files}), t('purge'))) return;
-  let n = 0;
-  for (let more = true; more;) {
-    const step = await call('POST', `/deletions/${id}/purge`);
-    n += step.files;
-    more = step.more;
-  }
-  await reader.reload();
-  tell(t('purge.done', {n: number(n)}));
-}
 
 /** @param {Json} deletion */
 function summary(deletion) {
@@ -63,7 +43,7 @@ export async function deletion([id], query, reader) {
         beside: stateTag(record),
         lead: subjectText(record),
         actions: [
-          mayPurge(record, reader) && action(t('purge'), () => purge(record, reader), {kind: 'bad'}),
+          mayPurge(record, reader) && action(t('purge'), () => previewPurge(record, reader), {kind: 'bad'}),
           mayUndo(record, reader) && action(t('undo'), () => previewUndo(record, reader), {kind: 'first'}),
         ],
       },

@@ -66,6 +66,7 @@ export async function restorePackage(storage, reader) {
       default: '',
       textOf: (/** @type {string} */ name) => name || t('retrieve.newest'),
     },
+    {name: 'include_purged', label: t('retrieve.purged'), type: 'switch', default: false},
   ];
   formDialog(
       {

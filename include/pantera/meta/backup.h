@@ -70,6 +70,12 @@ bool meta_copies_have_forked(const char *path, const char *newest_path);
  * [{name, count, examples}]}. They count the versions of hosted repositories, or files if those have none,
  * and name only the first ones. NOT_IMPLEMENTED: a newer release has changed the tables. */
 enum err meta_files_compare(const char *path, const char *newest_path, json_t *differences, struct why *why);
+json_t *meta_difference_new(void); /* an empty one of those three */
+/* Removes the files from `path` that `newest_path` has purged, and adds them to the difference `left_out`.
+ * Both copies must have this release's schema. */
+bool meta_copy_has_purges(const char *path);
+enum err meta_purges_carry(const char *path, const char *newest_path, int64_t now_ms, json_t *left_out,
+                           struct why *why);
 /* For a backup without files, after meta_files_compare: sets `purged` to the versions whose content the
  * newest copy no longer keeps, and takes them out of returning_deleted. */
 enum err meta_purges_compare(const char *path, const char *newest_path, json_t *differences, struct why *why);

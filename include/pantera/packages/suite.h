@@ -299,5 +299,7 @@ bool suite_waits_idle(void);
 /* Renders the root documents of a repository again, because its keys have changed. Calls `done` once, later;
  * also if the repository has no suites. */
 void suite_sign_again(struct worker *w, const struct repo *repo, suite_current_cb *done, void *arg);
+/* Deletes the earlier sets at once, because they describe purged packages. Calls `done` in the same way. */
+void suite_drop_earlier(struct worker *w, const struct repo *repo, suite_current_cb *done, void *arg);
 
 #endif

@@ -15,6 +15,9 @@ periodic_fn shortages_report, shortages_relieve;
 /* --- garbage.c --- */
 periodic_fn garbage_grace_measure, garbage_collect;
 
+/* --- cache_sweep.c --- */
+periodic_fn disk_cache_sweep;
+
 /* --- owner/renewal.c --- */
 periodic_fn markers_renew;
 periodic_fn folders_verify;

@@ -304,6 +304,7 @@ struct import *import_new(struct cli *cli)
     im->cli = cli;
     im->folder = "";
     im->overwrite = cli_option(cli, "overwrite") != NULL;
+    im->includes_purged = cli_option(cli, "include-purged") != NULL;
     im->repo_url = import_repo_url(cli);
     im->terminal = isatty(STDERR_FILENO) && !cli->json;
     im->began_ms = clock_mono_ms();

@@ -69,8 +69,9 @@ struct import_job {
 struct import {
     struct cli *cli;
     const char *repo_url, *repo, *folder, *type, *source_authorization;
-    const char *origin;           /* where the files come from */
-    bool overwrite;               /* also replace files that were published here */
+    const char *origin; /* where the files come from */
+    bool overwrite;     /* also replace files that were published here */
+    bool includes_purged;
     struct export_intake *intake; /* of an export (migrate/export_intake.h), or NULL for another source */
     struct import_source *source;
     struct import_item *late; /* files that follow all others (format_clients.imported_last) */
@@ -108,8 +109,9 @@ struct import_list {
 void import_list_add(struct import_list *list, struct arena *a, struct import_item item, int64_t size);
 void import_list_run(struct import *im, struct import_list *list);
 
-/* Writes the two headers that make an upload an import from im->origin. */
-void import_origin_headers(const struct import *im, struct arena *a, const char *ret[2]);
+/* Writes the headers that make an upload an import from im->origin. */
+enum { ORIGIN_HEADERS = 3 };
+void import_origin_headers(const struct import *im, struct arena *a, const char *ret[ORIGIN_HEADERS]);
 void import_job_start(struct import_job *job, struct import_item *item); /* takes the item's strings */
 void import_job_again(struct import_job *job);         /* the next attempt of a job in JOB_WAIT */
 void import_job_give_up(struct import_job *job);       /* counts a job in JOB_WAIT as failed */

@@ -243,7 +243,7 @@ static const char *content_type_of(const struct import_job *job)
     return usable ? type : "application/octet-stream";
 }
 
-void import_origin_headers(const struct import *im, struct arena *a, const char *ret[2])
+void import_origin_headers(const struct import *im, struct arena *a, const char *ret[ORIGIN_HEADERS])
 {
     size_t n = strcspn(im->origin, "?#\r\n"); /* a query may hold a secret */
     n = n < 255 ? n : 255;
@@ -251,19 +251,20 @@ void import_origin_headers(const struct import *im, struct arena *a, const char 
         n--;
     ret[0] = arena_printf(a, "X-Pantera-Artifact-Origin: %.*s", (int)n, im->origin);
     ret[1] = im->overwrite ? "X-Pantera-Overwrite: true" : "X-Pantera-Overwrite: false";
+    ret[2] = im->includes_purged ? "X-Pantera-Include-Purged: true" : "X-Pantera-Include-Purged: false";
 }
 
 static void job_put(struct import_job *job)
 {
     char hex[65];
     struct arena *a = &job->arena;
-    const char **headers = arena_alloc(a, 12 * sizeof *headers);
+    const char **headers = arena_alloc(a, (10 + ORIGIN_HEADERS) * sizeof *headers);
     unsigned n = 0;
     hex_encode(job->sha256, 32, hex);
     headers[n++] = bearer(job);
     headers[n++] = arena_printf(a, "Content-Type: %s", content_type_of(job));
     import_origin_headers(job->im, a, &headers[n]);
-    n += 2;
+    n += ORIGIN_HEADERS;
     headers[n++] = arena_printf(a, "X-Pantera-Repo-Type: %s", job->im->type);
     headers[n++] = arena_printf(a, "X-Pantera-Idempotency-Key: %s", key_of(job, hex));
     headers[n++] = arena_printf(a, "X-Pantera-Checksum-Sha256: %s", hex);

@@ -32,7 +32,7 @@ static void read_headers(struct exchange *exchange)
     c->answer.is_stale = client_header(r, "x-pantera-stale") != NULL;
 }
 
-/* Writes at most four headers. Copying or comparing a file must not count as a use of it. */
+/* Writes at most two headers, and those of an origin. Copying or comparing a file must not count as a use of it. */
 static void our_headers_add(struct arena *a, const struct question *q, const char **next)
 {
     if (!q->is_push_probe && (!q->header || strcmp(q->header, SCAN_PURPOSE_HEADER) != 0))
@@ -54,7 +54,7 @@ static struct answer question_send(struct cli *cli, struct arena *a, const struc
     size_t more = 0;
     while (q->more_headers && q->more_headers[more])
         more++;
-    const char **headers = arena_alloc(a, (more + 7) * sizeof *headers), **next = headers;
+    const char **headers = arena_alloc(a, (more + 5 + ORIGIN_HEADERS) * sizeof *headers), **next = headers;
     for (size_t i = 0; i < more; i++)
         *next++ = q->more_headers[i];
     *next++ = q->header ? q->header : "Accept: */*";

@@ -552,7 +552,7 @@ static void manifest_push(struct import *im, struct registry_end *to, const stru
     export_intake_note_arrival(im->intake, shown);
 }
 
-void image_push(struct import *im, const struct image *image)
+void image_push(struct import *im, struct image *image)
 {
     struct registry_end to = our_registry(im->cli, im->repo);
     const char *key;
@@ -565,6 +565,8 @@ void image_push(struct import *im, const struct image *image)
         cli_say("%s", text);
         im->failed++;
     }
+    if (!im->includes_purged)
+        image_purged_drop(im, image);
     const json_t *needed = needed_find(im, &to, image);
     layers_push(im, &to, image, needed);
     json_object_foreach (image->manifests, key, value)

@@ -55,10 +55,14 @@ const char *image_stored_path(const struct image *image, const char *reference);
 struct image image_read(struct registry_end *from, struct arena *a, const char *name, const json_t *untagged);
 /* Sends what im->repo lacks: the layers by the import's jobs, then manifests, then tags. It also
  * adds the dates that an earlier import has left out. */
-void image_push(struct import *im, const struct image *image);
+void image_push(struct import *im, struct image *image);
 
 /* Drops the manifests and blobs that are not a part of the tags, or of the digests in the set `kept`. */
 void image_trim(struct image *image, json_t *kept);
+
+/* --- image_purged.c --- */
+/* Drops the manifests that were purged from im->repo, with their tags and layers, and counts them as failed. */
+void image_purged_drop(struct import *im, struct image *image);
 
 /* --- image_dates.c --- */
 /* Adds to migration.image_dates, which may be NULL. */

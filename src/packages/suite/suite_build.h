@@ -10,7 +10,9 @@
 
 enum { SUITE_PACKAGES = 256 }; /* in one set */
 #define SUITE_STATE ".suites/state.json"
-#define SUITE_ROOTS "*" /* in the queue instead of a package: all root documents */
+/* These stand in the queue instead of a package. */
+#define SUITE_ROOTS "*"    /* Render all root documents. */
+#define SUITE_EARLIER "**" /* Delete the files of earlier sets. */
 
 enum file_state { FILE_WANTED, FILE_HERE, FILE_MISSING, FILE_DONE };
 struct suite_file { /* something to read */

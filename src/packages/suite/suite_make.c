@@ -471,18 +471,20 @@ static enum err suite_render(struct suite_make *m, const char *name, json_t *ind
     return m->kind->render ? m->kind->render(&s, &documents.pub, why) : OK;
 }
 
-/* Chooses the files of old sets that no client reads any more. */
+/* Chooses the files of old sets that no client reads any more, or all of them before a purge. */
 static void retired_delete(struct suite_make *m)
 {
     json_t *retired = json_object_get(m->state, "retired"), *kept = json_array(), *item;
     size_t count = json_array_size(retired), limit = m->kind->tell ? RETIRED_PIECES_MAX : RETIRED_MOST, i;
+    bool drops_all = is_queued(m, SUITE_EARLIER);
+    size_t deleted_max = drops_all ? count : DELETED_MOST;
 
-    m->deleted = arena_alloc(&m->arena, DELETED_MOST * sizeof *m->deleted);
+    m->deleted = arena_alloc(&m->arena, deleted_max * sizeof *m->deleted);
     json_array_foreach (retired, i, item) {
         int64_t since = json_integer_value(json_array_get(item, 1));
-        bool old = (since && m->settled_ms - since >= OLD_MS) || count - i > limit;
+        bool old = drops_all || (since && m->settled_ms - since >= OLD_MS) || count - i > limit;
         const char *path = json_string_value(json_array_get(item, 0));
-        if (old && path && m->deleted_count < DELETED_MOST)
+        if (old && path && m->deleted_count < deleted_max)
             m->deleted[m->deleted_count++] = arena_strdup(&m->arena, path);
         else
             json_array_append(kept, item);
@@ -511,7 +513,8 @@ static enum err render_all(struct suite_make *m, struct why *why)
         if (changed && (e = suite_render(m, suite, indexes, why)))
             return e;
     }
-    if (m->output_count)
+    bool has_earlier = json_array_size(json_object_get(m->state, "retired")) > 0;
+    if (m->output_count || (has_earlier && is_queued(m, SUITE_EARLIER)))
         suite_state_write(m);
     return OK;
 }

@@ -111,34 +111,46 @@ void suite_wait(struct worker *worker, const struct repo_ref *repo, const char *
     check(uv_timer_start(&w->timer, on_tick, 0, TICK_MS) == 0);
 }
 
-/* --- new keys --- */
+/* --- orders that concern no package --- */
 
-struct again {
+struct order {
     struct worker *worker;
     struct repo_ref repo;
+    const char *name; /* in the queue */
     suite_current_cb *done;
     void *arg;
 };
 
 static void on_queued(enum err e, const struct why *why, void *arg)
 {
-    struct again *a = arg;
+    struct order *order = arg;
 
     if (e)
-        a->done(e, why, a->arg);
+        order->done(e, why, order->arg);
     else
-        suite_wait(a->worker, &a->repo, SUITE_ROOTS, a->done, a->arg);
-    free(a);
+        suite_wait(order->worker, &order->repo, order->name, order->done, order->arg);
+    free(order);
+}
+
+static void order_queue(struct worker *w, const struct repo *repo, const char *name, suite_current_cb *done,
+                        void *arg)
+{
+    struct order *order = malloc(sizeof *order);
+
+    check(order != NULL);
+    *order = (struct order){ w, repo_ref_of(repo), name, done, arg };
+    struct commit *c = commit_new(w, repo, NULL);
+    if (suite_kind_of(repo))
+        commit_queue(c, name);
+    commit_run(c, on_queued, order);
 }
 
 void suite_sign_again(struct worker *w, const struct repo *repo, suite_current_cb *done, void *arg)
 {
-    struct again *a = malloc(sizeof *a);
+    order_queue(w, repo, SUITE_ROOTS, done, arg);
+}
 
-    check(a != NULL);
-    *a = (struct again){ w, repo_ref_of(repo), done, arg };
-    struct commit *c = commit_new(w, repo, NULL);
-    if (suite_kind_of(repo))
-        commit_queue(c, SUITE_ROOTS);
-    commit_run(c, on_queued, a);
+void suite_drop_earlier(struct worker *w, const struct repo *repo, suite_current_cb *done, void *arg)
+{
+    order_queue(w, repo, SUITE_EARLIER, done, arg);
 }

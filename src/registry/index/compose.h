@@ -42,6 +42,7 @@ struct composed {
     struct composed_file *files;      /* answer.files */
     const struct document_kind *kind; /* NULL: no format has composed it */
     struct deciding_files deciding;   /* it is outdated when one of them is deleted */
+    _Atomic uint64_t purge_stamp;     /* when it was last served as the current one (gather_end.c) */
     struct compose_wait *waiting;
     struct arena arena;
     ARENA_ROOM(room, 192);
@@ -71,8 +72,9 @@ void composed_make(struct composed *c, struct worker *w, const unsigned char key
 void composed_fail(struct composed *c, enum err e, const struct why *why);
 /* The file of a document; NULL: it has no such file. */
 const struct composed_file *composed_file(const struct composed *c, const char *name);
-/* A cached document of the repository that has the file, with a reference, or NULL. */
-struct composed *composed_with(const struct document_kind *kind, int64_t repo_id, const char *file);
+/* A cached document of the repository that has the stamp and the file, with a reference, or NULL. */
+struct composed *composed_with(const struct document_kind *kind, int64_t repo_id, uint64_t purge_stamp,
+                               const char *file);
 void composed_drop(struct composed *c); /* removes it from the cache, and releases it */
 void composed_release(struct composed *c);
 struct composed_figures {

@@ -208,11 +208,13 @@ const struct composed_file *composed_file(const struct composed *c, const char *
     return NULL;
 }
 
-struct composed *composed_with(const struct document_kind *kind, int64_t repo_id, const char *file)
+struct composed *composed_with(const struct document_kind *kind, int64_t repo_id, uint64_t purge_stamp,
+                               const char *file)
 {
     pthread_mutex_lock(&lock);
     struct composed *c = all.suites;
-    while (c && !(c->kind == kind && c->repo_id == repo_id && composed_file(c, file)))
+    while (c && !(c->kind == kind && c->repo_id == repo_id && c->purge_stamp == purge_stamp &&
+                  composed_file(c, file)))
         c = c->next_suite;
     if (c)
         c->refs++;

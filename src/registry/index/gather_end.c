@@ -2,6 +2,7 @@
 /* Ends a request for a document: sends the result or gives it to the format, or else reports the error. */
 #include <string.h>
 
+#include "pantera/base/gen.h"
 #include "pantera/base/claim.h"
 #include "pantera/base/work.h"
 #include "pantera/http/tether.h"
@@ -54,11 +55,25 @@ void gather_fail(struct gather *g, enum err e, const struct why *why)
     gather_free(g);
 }
 
-/* Answers with a file of the document, or of an earlier one that contains it. */
+/* Changes with the members, and when files are purged from one of them. */
+static uint64_t purge_stamp(const struct gather *g)
+{
+    uint64_t stamp = 0;
+
+    for (unsigned i = 0; i < g->members.count; i++) {
+        uint64_t id = (uint64_t)g->members.list[i].id;
+        stamp += (id << 32) + gen_get(GEN_PURGE, id);
+    }
+    return stamp;
+}
+
+/* Answers with a file of the document, or of an earlier one that contains it. A document that was replaced
+ * before a purge may describe the purged packages. */
 static void answer_file(struct gather *g, struct composed *c)
 {
     const char *name = g->document.file;
-    struct composed *older = composed_file(c, name) ? NULL : composed_with(c->kind, g->repo.id, name);
+    uint64_t stamp = c->purge_stamp = purge_stamp(g);
+    struct composed *older = composed_file(c, name) ? NULL : composed_with(c->kind, g->repo.id, stamp, name);
     struct why why;
 
     if (!older && !composed_file(c, name))

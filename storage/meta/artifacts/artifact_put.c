@@ -26,6 +26,7 @@
 #include "storage/meta/artifacts/package_owner.h"
 #include "storage/meta/artifacts/part_claim.h"
 #include "storage/meta/artifacts/pin.h"
+#include "storage/meta/artifacts/purge_record.h"
 #include "storage/meta/audit/audit_change.h"
 #include "storage/meta/ops.h"
 
@@ -289,6 +290,12 @@ static const char *put_action(const struct put *p)
     return p->origin.from ? "import" : "push";
 }
 
+/* A layer may belong to other images too, so only the image itself is kept out. */
+static bool obeys_purges(const struct put *p)
+{
+    return (p->is_import || p->origin.from) && !p->origin.includes_purged && !p->hidden && !p->restored;
+}
+
 /* Lets the path name the blob. The caller has already added the reference. */
 static enum err path_set(struct txn *t, struct put *p, const struct current *c, int64_t blob, struct why *why)
 {
@@ -302,6 +309,8 @@ static enum err path_set(struct txn *t, struct put *p, const struct current *c, 
     p->hidden = p->hidden || repository_is_build_cache(txn_reader(t), p->repo_id);
     enum err e =
         package_owner_admit(t, &(struct owned_write){ p->repo_id, p->path, p->owner, p->restored }, why);
+    if (e == OK && (file.replaces || !c->exists))
+        e = purge_record_admit(t, &file, obeys_purges(p), why);
     if (e == OK && !p->hidden)
         e = write_policy_refuses(t, &file, why);
     if (e == OK && !p->hidden && !c->exists && !p->restored) /* a kept copy can always come back */
@@ -373,6 +382,7 @@ enum err artifact_put_from(struct txn *t, const json_t *args, struct file_origin
     enum err e = put_parse(args, &p, why);
 
     p.origin = origin;
+    p.is_import = json_object_get(args, "session") != NULL;
     return e ? e : put_run(t, &p, ret_result, why);
 }
 

@@ -18,12 +18,15 @@
 #include "pantera/meta/time.h"
 #include "storage/meta/artifacts/deletion.h"
 #include "storage/meta/artifacts/objects.h"
+#include "storage/meta/artifacts/purge_record.h"
 #include "storage/meta/audit/audit.h"
+#include "storage/meta/erasure.h"
 #include "storage/meta/ops.h"
 
 #define ENDED_RECORD_MS DAY_MS /* for so long, users can see what became of a deletion */
 
 struct purged {
+    bool is_requested; /* by a user, so the files get records (purge_record.h) */
     int64_t files, freed_bytes;
 };
 
@@ -37,6 +40,8 @@ bool deleted_is_index(struct txn *t, int64_t file_id)
 
 static void file_purge(struct txn *t, int64_t file_id, struct purged *sum)
 {
+    if (sum->is_requested)
+        purge_record_deleted(t, file_id);
     sum->files += !deleted_is_index(t, file_id);
     sum->freed_bytes += deleted_drop(t, file_id, DELETION_FILE_PURGED);
 }
@@ -82,6 +87,11 @@ static bool deletion_empty(struct txn *t, int64_t id, struct purged *sum)
         id, swept_id);
     bool more = false;
 
+    /* An attempt to restore from a backup purges its own leftovers. */
+    sum->is_requested = sql_exists(t,
+                                   "SELECT 1 FROM deletion WHERE id = ? AND state = '" DELETION_PURGED "' "
+                                   "AND reason <> '" DELETION_RETRIEVAL "'",
+                                   id);
     for (unsigned count = 1; !more && sql_row(q); count++) {
         bool is_kept = sql_int(q, STATE) == DELETION_FILE_KEPT;
         swept_id = sql_int(q, FILE_ID);
@@ -230,6 +240,7 @@ enum err op_deletion_purge(struct txn *t, const json_t *args, json_t **ret_resul
     }
     if (deletion.is_of_repository)
         sum.files = deletion.kept_files;
+    purge_record_repository(t, deletion.id);
     deletion_end(t, deletion.id, DELETION_PURGED);
     bool more = deletion_empty(t, deletion.id, &sum);
     *ret_result = purged_json(sum, more);
@@ -240,10 +251,11 @@ enum err op_deleted_purge(struct txn *t, const json_t *args, json_t **ret_result
 {
     int64_t repo_id = arg_int(args, "repo_id", 0);
     const char *path = arg_text(args, "path");
-    struct purged sum = { 0 };
+    struct purged sum = { .is_requested = true };
 
     if (!path)
         return fail(why, ERR_BAD_REQUEST, "deleted.purge: no path");
+    erasure_want(t); /* also for what has expired, or was never kept */
     struct path_range below = paths_below(txn_arena(t), path);
     struct sql *q =
         sql_query(t, "SELECT id FROM (" DELETED_AT_OR_BELOW ")", repo_id, path, below.from, below.to);
@@ -269,7 +281,7 @@ enum err op_deleted_lose(struct txn *t, const json_t *args, json_t **ret_result,
 bool deleted_forget(struct txn *t, int64_t repo_id)
 {
     return files_purge(t, sql_query(t, "SELECT id FROM deleted_artifact WHERE repo_id = ?", repo_id),
-                       &(struct purged){ 0 });
+                       &(struct purged){ .is_requested = repository_was_purged(t, repo_id) });
 }
 
 /* --- when a storage is full --- */

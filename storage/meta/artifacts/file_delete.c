@@ -45,7 +45,8 @@ enum err file_delete(struct txn *t, int64_t repo_id, const char *path, const jso
         return OK;
     if (!blob)
         return fail(why, ERR_NOT_FOUND, "'%.200s' not found", path);
-    if (name && protected_tag_refuses(t, repo_id, path, why) != OK)
+    if (name && !json_is_true(json_object_get(item, "was_purged")) &&
+        protected_tag_refuses(t, repo_id, path, why) != OK)
         return ERR_FORBIDDEN;
     retired_add(t, repo_id, retired_type(t, repo_id), path, name);
     pin_deleted(t, repo_id, path);

@@ -38,6 +38,14 @@ enum err op_garbage_done(struct txn *t, const json_t *args, json_t **ret_result,
     return OK;
 }
 
+bool object_is_named(struct meta_reader *r, const char *key)
+{
+    return sql_exists(r,
+                      "SELECT 1 FROM blob WHERE key = ?1 UNION ALL SELECT 1 FROM upload WHERE key = ?1 "
+                      "UNION ALL SELECT 1 FROM upload_chunk WHERE key = ?1",
+                      key);
+}
+
 enum err op_garbage_adopt(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *store = arg_text(args, "store");
@@ -49,12 +57,8 @@ enum err op_garbage_adopt(struct txn *t, const json_t *args, json_t **ret_result
         return fail(why, ERR_BAD_REQUEST, "garbage.adopt: bad arguments");
     json_array_foreach (keys, i, key) {
         const char *text = json_string_value(key);
-        if (!text || sql_exists(t,
-                                "SELECT 1 FROM blob WHERE key = ?1 UNION ALL "
-                                "SELECT 1 FROM upload WHERE key = ?1 UNION ALL "
-                                "SELECT 1 FROM upload_chunk WHERE key = ?1 UNION ALL "
-                                "SELECT 1 FROM garbage WHERE key = ?1",
-                                text))
+        if (!text || object_is_named(txn_reader(t), text) ||
+            sql_exists(t, "SELECT 1 FROM garbage WHERE key = ?", text))
             continue;
         garbage_add(t, text, store);
         adopted++;

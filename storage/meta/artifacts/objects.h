@@ -70,7 +70,7 @@ bool index_queue_forget(struct txn *t, int64_t repo_id);
 bool deleted_forget(struct txn *t, int64_t repo_id);
 /* Begins to adjust a repository's blocks to its new configuration. Returns the result of cooldown.review. */
 json_t *cooldown_review(struct txn *t, int64_t repo_id);
-/* file_delete.c: path_delete for the `item` of a commit, or NULL. */
+/* file_delete.c: path_delete for the `item` of a commit, or NULL. With `was_purged`, no tag is protected. */
 enum err file_delete(struct txn *t, int64_t repo_id, const char *path, const json_t *item, struct why *why);
 /* Deletes one file, or keeps it as a deleted one. NOT_FOUND: there is no such file. */
 enum err path_delete(struct txn *t, int64_t repo_id, const char *path, struct why *why);

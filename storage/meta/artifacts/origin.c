@@ -37,7 +37,8 @@ struct file_origin origin_parse(const json_t *args)
 
     return (struct file_origin){ .from = json_string_at(origin, "from"),
                                  .ms = json_integer_value(json_object_get(origin, "ms")),
-                                 .overwrite = json_flag_at(origin, "overwrite") };
+                                 .overwrite = json_flag_at(origin, "overwrite"),
+                                 .includes_purged = json_flag_at(origin, "include_purged") };
 }
 
 bool origin_protects(struct txn *t, int64_t repo_id, const char *path, struct file_origin origin)

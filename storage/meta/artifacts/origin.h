@@ -13,7 +13,7 @@
 struct file_origin {
     const char *from; /* NULL: the write is no import */
     int64_t ms;       /* 0: not known */
-    bool overwrite;
+    bool overwrite, includes_purged;
 };
 struct file_origin origin_parse(const json_t *args); /* reads the member "origin" */
 /* artifact_put.c: the operation artifact.put for an import. */

@@ -25,6 +25,7 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/artifacts/package_owner.h"
 #include "storage/meta/artifacts/pin.h"
+#include "storage/meta/artifacts/purge_record.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/repositories/name_records.h"
@@ -428,6 +429,7 @@ enum err op_repo_delete(struct txn *t, const json_t *args, json_t **ret_result, 
         (has_artifacts(t, row.id) || has_restorable_files(t, row.id)))
         return fail_because(why, ERR_CONFLICT, CAUSE_NOT_EMPTY, "'%s' is not empty", name);
     const struct group_watch groups = group_watch_begin(t, row.id);
+    purge_record_last_name(t, row.id);
     if (!deleted_repository_keep(t, row.id))
         repository_discard(t, row.id);
     check(!sql_do(t, "DELETE FROM repository WHERE id = ?", "i", row.id));
@@ -483,6 +485,7 @@ static const char *keeper_type(struct txn *t, int64_t repo_id)
 static bool files_forget(struct txn *t, int64_t repo_id, int64_t *swept)
 {
     const char *type = keeper_type(t, repo_id);
+    bool is_purged = repository_was_purged(t, repo_id);
     struct sql *q =
         sql_txn(t, "SELECT path, blob_id, iif(doc IS NULL, NULL, name) FROM artifact WHERE repo_id = ?");
     bool is_spent = false;
@@ -492,6 +495,8 @@ static bool files_forget(struct txn *t, int64_t repo_id, int64_t *swept)
         const char *path = sql_str(q, 0, txn_arena(t));
         int64_t blob = sql_int(q, 1);
         retired_add(t, repo_id, type, path, sql_str(q, 2, txn_arena(t)));
+        if (is_purged)
+            purge_record_file(t, repo_id, path);
         artifact_row_delete(t, repo_id, path);
         blob_unref(t, blob);
         properties_drop(t, repo_id, path);

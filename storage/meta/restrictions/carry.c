@@ -196,6 +196,14 @@ enum err copies_open(struct txn *t, const char *path, const char *newest_path, s
     return OK;
 }
 
+enum err copies_commit(sqlite3 *db, struct why *why)
+{
+    if (sqlite3_exec(db, "COMMIT", NULL, NULL, NULL) != SQLITE_OK ||
+        sqlite3_wal_checkpoint_v2(db, "main", SQLITE_CHECKPOINT_TRUNCATE, NULL, NULL) != SQLITE_OK)
+        return comparison_failed(db, "writing", why);
+    return OK;
+}
+
 static enum err rules_carry(struct txn *t, bool applies, json_t *undone, struct why *why)
 {
     sqlite3 *db = t->connection->db;
@@ -210,10 +218,7 @@ static enum err rules_carry(struct txn *t, bool applies, json_t *undone, struct 
             e = rule_carry(t, &rules[i], undone, why);
     if (e != OK || !applies)
         return e; /* closing the connection rolls back */
-    if (sqlite3_exec(db, "COMMIT", NULL, NULL, NULL) != SQLITE_OK ||
-        sqlite3_wal_checkpoint_v2(db, "main", SQLITE_CHECKPOINT_TRUNCATE, NULL, NULL) != SQLITE_OK)
-        return comparison_failed(db, "writing", why);
-    return OK;
+    return copies_commit(db, why);
 }
 
 enum err meta_restrictions_carry(const char *path, const char *newest_path, bool applies, int64_t now_ms,

@@ -12,8 +12,7 @@ enum { REPOSITORIES_NAMED = 50, EXAMPLES = 5 };
 
 /* The id survives a renaming. A deleted repository still has its rows in `artifact`. */
 #define FILES_OF(copy, other, condition)                                                                     \
-    "SELECT DISTINCT r.name, iif(r.type = 'file' OR ifnull(a.version, '') = '', a.path, "                    \
-    "a.name || ' ' || a.version) FROM " copy ".repository r CROSS JOIN " copy ".artifact a "                 \
+    "SELECT DISTINCT r.name, " VERSION_TITLE " FROM " copy ".repository r CROSS JOIN " copy ".artifact a "   \
     "ON a.repo_id = r.id LEFT JOIN " other ".artifact o ON o.repo_id = r.id AND o.path = a.path "            \
     "AND r.id IN (SELECT id FROM " other ".repository) "                                                     \
     "WHERE NOT " IS_CACHE " AND +a.doc NOT NULL AND (" condition ") ORDER BY r.name"
@@ -66,13 +65,16 @@ static void difference_add(json_t *difference, const char *repository, const cha
         json_array_append_new(examples, json_text_foreign(name, strlen(name)));
 }
 
-static enum err kind_compare(sqlite3 *db, const struct kind *kind, json_t *differences, struct why *why)
+json_t *meta_difference_new(void)
 {
-    json_t *difference = json_pack("{s:i, s:[]}", "count", 0, "repositories");
-    sqlite3_stmt *found = NULL;
-    int status = sqlite3_prepare_v2(db, kind->query, -1, &found, NULL);
+    return json_pack("{s:i, s:[]}", "count", 0, "repositories");
+}
 
-    json_object_set_new(differences, kind->name, difference);
+enum err difference_collect(sqlite3 *db, const char *query, json_t *difference, struct why *why)
+{
+    sqlite3_stmt *found = NULL;
+    int status = sqlite3_prepare_v2(db, query, -1, &found, NULL);
+
     for (status = status ? status : sqlite3_step(found); status == SQLITE_ROW; status = sqlite3_step(found))
         difference_add(difference, (const char *)sqlite3_column_text(found, 0),
                        (const char *)sqlite3_column_text(found, 1));
@@ -89,8 +91,11 @@ static enum err kinds_compare(const struct kind *list, const char *path, const c
 
     arena_init(&t.arena);
     enum err e = copies_open(&t, path, newest_path, why);
-    for (const struct kind *kind = list; e == OK && kind->name; kind++)
-        e = kind_compare(c.db, kind, differences, why);
+    for (const struct kind *kind = list; e == OK && kind->name; kind++) {
+        json_t *difference = meta_difference_new();
+        json_object_set_new(differences, kind->name, difference);
+        e = difference_collect(c.db, kind->query, difference, why);
+    }
     arena_release(&t.arena);
     connection_close(&c);
     return e;

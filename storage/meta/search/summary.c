@@ -88,6 +88,14 @@ void summary_file_changed(struct txn *t, int64_t repo_id, const char *path)
           OK);
 }
 
+void summary_withdraw(struct txn *t, int64_t repo_id, const char *name)
+{
+    check(sql_run(t,
+                  "UPDATE package_summary SET description = '', keywords = '', due_ms = 0 "
+                  "WHERE repo_id = ? AND name = ? AND (description <> '' OR keywords <> '')",
+                  repo_id, name) == OK);
+}
+
 void files_set_yanked(struct txn *t, int64_t repo_id, const json_t *yanks)
 {
     const char *path;

@@ -77,6 +77,7 @@ PROBES = [
     Probe("retention_get", 'rules=[{"older_than":"1s"}]', parameters=("tools",)),
     Probe("tag_history_get", "package=app", parameters=("images",)),
     Probe("deleted_get", parameters=("tools",)),
+    Probe("purged_get", parameters=("tools",)),
     Probe("deletions_list"),
     Probe("deletions_files_list", parameters=(FIRST_ID + 1,)),
     Probe("search_get", "q=.bin", user="narrow"),

@@ -623,12 +623,14 @@ def test_a_deletion_is_shown_undone_and_purged(cli):
 
     leak = delete("secret")
     assert "would purge 1 file" in cli("deletion", "purge", leak, "--dry-run")
-    assert cli.json("deletion", "purge", leak, "--yes") == {"files": 1, "freed_bytes": len("secret")}
+    purged = cli.json("deletion", "purge", leak, "--yes")
+    assert (purged["files"], purged["freed_bytes"], purged["remains"]["items"]) == (1, len("secret"), [])
     cli("deletion", "undo", leak, code=FAILED)
 
     delete("docs/b")
     assert "would purge 1 file" in cli("repo", "purge", "regret", "docs", "--dry-run")
-    assert cli.json("repo", "purge", "regret", "--yes") == {"files": 1, "freed_bytes": len("docs/b")}
+    assert cli.json("repo", "purge", "regret", "--yes")["freed_bytes"] == len("docs/b")
+    assert "docs/b" in cli("repo", "purged", "regret", "docs")
     assert [row["state"] for row in cli.json("deletion", "list", "regret")] == ["purged", "purged", "undone"]
 
 

@@ -60,6 +60,7 @@ async function purge() {
   await page.goto(deletion);
   await press('Purge');
   await see('Purge 1 file of this deletion from “files”?');
+  await see(/The content will remain in|No other file, deletion or backup has this content/);
   await confirm('Purge');
   await see('Files purged: 1');
   assert.equal(await buttonCount(/Undo|Purge/), 0);

@@ -18,6 +18,7 @@ await run(async () => {
   await dialog().getByText(/'nothing\/' not found in repository 'files'/).waitFor();
   await inspect('package-restore');
   await fill('Package or folder', 'docs/');
+  await dialog().getByLabel('Include purged versions').check();
   await press('Preview');
   await see(/to restore: 1 · skipped: 1 · already in the repository: 0/);
   await inspect('package-restore-preview');

@@ -48,6 +48,8 @@ struct blob_user {
 unsigned blob_users(struct meta_reader *r, struct arena *a, const char *store, const unsigned char sha256[32],
                     unsigned limit, struct blob_user *ret);
 /* The number of objects that wait to be deleted, at most 100,000. */
+/* True if the object belongs to a file or an upload, and so is neither garbage nor deleted. */
+bool object_is_named(struct meta_reader *r, const char *key);
 unsigned garbage_count(struct meta_reader *r);
 /* True if repo.sweep has more to delete of a deleted repository or alias. */
 bool sweep_pending(struct meta_reader *r);

@@ -41,6 +41,8 @@ bool summary_has_later_file(struct meta_reader *r, const struct summary_subject 
 
 /* Call it after a path has got new bytes or was deleted. */
 void summary_file_changed(struct txn *t, int64_t repo_id, const char *path);
+/* Hides the package's summary until it has been read again, because it may come from a purged file. */
+void summary_withdraw(struct txn *t, int64_t repo_id, const char *name);
 /* `yanks` is {path: true or false}, or NULL. */
 void files_set_yanked(struct txn *t, int64_t repo_id, const json_t *yanks);
 /* Deletes the summaries of a repository. True: the budget is spent. */

@@ -4,13 +4,15 @@
  *   the end of the log → each cluster's newest plain backup → in a dry run, the running cluster
  *
  * Every comparison finds the revocations and blocks that the restore would undo, and applies them again
- * unless `reapply` is false. The newest state also shows which uploads are lost, and what returns. */
+ * unless `reapply` is false. It also leaves out the files that were purged, unless `include_purged` is true.
+ * The newest state also shows which uploads are lost, and what returns. */
 #include <string.h>
 #include <unistd.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
+#include "pantera/meta/artifacts/purge.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/migrations.h"
 #include "pantera/meta/setting.h"
@@ -23,6 +25,7 @@ struct comparison {
     struct job *job;
     const char *path, *later_path; /* of the restored metadata, and of the state that it is compared with */
     json_t *undone, *seen;         /* a text for each later revocation or block, as a list and as a set */
+    json_t *left_out;              /* the purged versions; NULL: they are restored too */
     bool applies;                  /* they are applied again, and not only reported */
     bool has_forked;               /* the later state comes from a restore to an earlier time than this one */
 };
@@ -69,6 +72,20 @@ static enum err restrictions_compare(struct comparison *c, const char *obstacle,
     return e;
 }
 
+/* The records need their tables, so a backup from before the upgrade is migrated first. */
+static enum err purges_apply(const struct comparison *c, struct why *why)
+{
+    if (!c->left_out || !meta_copy_has_purges(c->later_path))
+        return OK;
+    if (!purges_are_recorded(c->job->worker.reader))
+        return fail(
+            why, ERR_CONFLICT,
+            "files were purged after the restore point, and a cluster whose upgrade is on hold cannot "
+            "leave them out. Finalize its upgrade, or add --include-purged");
+    enum err e = meta_copy_migrate(c->path, meta_schema_known(), why);
+    return e ? e : meta_purges_carry(c->path, c->later_path, clock_wall_ms(), c->left_out, why);
+}
+
 static enum err files_compare(const struct comparison *c, const char *name, struct why *why)
 {
     json_t *differences = json_in(&c->job->arena, json_object());
@@ -91,6 +108,7 @@ static enum err state_compare(struct comparison *c, const char *name, int64_t ti
     enum err e = state_prepare(c, name, why);
 
     e = e ? e : restrictions_compare(c, NULL, why);
+    e = e ? e : purges_apply(c, why);
     if (e != OK || time_ms < c->rewind->known_ms)
         return e;
     c->rewind->known_ms = time_ms;
@@ -207,6 +225,7 @@ static enum err keyless_compare(struct comparison *c, const struct backup_entry 
     enum err e = state_prepare(c, name, why);
 
     e = e ? e : restrictions_compare(c, "this cannot be reapplied without a newer cluster key", why);
+    e = e ? e : purges_apply(c, why);
     if (e == OK && c->applies && json_object_size(c->seen) > known)
         job_lose(c->job, "the latest revocations and blocks (%s needs key %.8s; use the latest cluster.key)",
                  name, json_get_text(b->manifest, "key"));
@@ -300,8 +319,10 @@ enum err later_states_compare(struct rewind *r, const char *path, bool has_later
                             .undone = json_in(&j->arena, json_array()),
                             .seen = json_in(&j->arena, json_object()),
                             .applies = !json_is_false(json_object_get(j->args, "reapply")) };
-    enum err e = has_later_log ? log_compare(&c, why) : other_log_compare(&c, why);
 
+    if (!json_flag_at(j->args, "include_purged"))
+        c.left_out = json_in(&j->arena, meta_difference_new());
+    enum err e = has_later_log ? log_compare(&c, why) : other_log_compare(&c, why);
     e = e ? e : backups_compare(&c, why);
     if (e == OK && r->of_this_cluster)
         e = running_compare(&c, why);
@@ -309,6 +330,8 @@ enum err later_states_compare(struct rewind *r, const char *path, bool has_later
     note_time(j, "known_until", r->known_ms);
     job_note(j, "undone_count", (int64_t)json_object_size(c.seen));
     json_object_set(j->progress, "undone", c.undone);
+    if (json_integer_value(json_object_get(c.left_out, "count")) > 0)
+        json_object_set(json_object_get(j->progress, "differences"), "left_out", c.left_out);
     json_object_set_new(j->progress, "reapplied", json_boolean(c.applies));
     return e;
 }

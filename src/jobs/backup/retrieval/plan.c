@@ -11,6 +11,7 @@
 #include "pantera/meta/artifacts/document_tail.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/package.h"
+#include "pantera/meta/artifacts/purge.h"
 #include "pantera/meta/artifacts/retrieval.h"
 #include "pantera/packages/model.h"
 #include "pantera/registry/tail.h"
@@ -202,6 +203,18 @@ static enum err needs_find(struct plan *p, struct retrieved_file *file, struct w
     return model_has_document(p->model) ? release_needs_find(p, file, why) : OK;
 }
 
+/* A layer may belong to other images too, so only visible files count. */
+static bool stays_purged(const struct retrieval *r, const struct retrieved_file *file)
+{
+    struct meta_reader *reader = r->job->worker.reader;
+    const unsigned char *sha256 = file->row.digests.sha256;
+
+    if (!file->is_wanted || file->row.hidden || json_flag_at(r->job->args, "include_purged"))
+        return false;
+    return file_was_purged(reader, r->repo.id, file->path, sha256) ||
+           file_was_purged(reader, r->source_id, file->path, sha256);
+}
+
 static enum err unit_complete(struct plan *p, struct retrieved_unit *unit, struct why *why)
 {
     enum err e = job_step(p->retrieval->job, why);
@@ -217,6 +230,9 @@ static enum err unit_complete(struct plan *p, struct retrieved_unit *unit, struc
     for (unsigned i = 0; e == OK && !unit->has_conflict && i < unit->files.count; i++) {
         const json_t *path;
         size_t k;
+        unit->was_purged = stays_purged(p->retrieval, unit->files.all[i]);
+        if (unit->was_purged)
+            break;
         e = needs_find(p, unit->files.all[i], why);
         json_array_foreach (unit->files.all[i]->needs, k, path) {
             struct retrieved_file *needed = file_at(p, json_string_value(path));
@@ -269,6 +285,8 @@ const char *unit_obstacle(const struct retrieved_unit *unit)
 {
     if (unit->has_conflict)
         return "it exists with different content; to get the backed-up content, delete it first";
+    if (unit->was_purged)
+        return "it was purged; to restore it anyway, use --include-purged";
     for (unsigned i = 0; i < unit->files.count; i++)
         if (unit->files.all[i]->problem)
             return unit->files.all[i]->problem;

@@ -37,6 +37,7 @@ struct retrieved_unit {
     unsigned own_count;
     bool is_present; /* the repository has all of it */
     bool has_conflict;
+    bool was_purged; /* and the user has not asked for purged files */
 };
 
 struct retrieval {

@@ -107,7 +107,7 @@ static void report(struct retrieval *r)
         const char *obstacle = unit_obstacle(unit);
         json_t *list = obstacle ? skipped : restorable;
         job_add(r->job, obstacle ? "skipped" : unit->is_present ? "present" : "restorable", 1);
-        if (obstacle && !unit->has_conflict)
+        if (obstacle && !unit->has_conflict && !unit->was_purged)
             job_lose(r->job, "%s", unit->title);
         if (!unit->is_present && (obstacle || r->is_dry_run) && json_array_size(list) < REPORTED_MAX)
             json_array_append_new(list, unit_json(unit, obstacle));

@@ -1,0 +1,35 @@
+-- What users have purged (pantera/meta/artifacts/purge.h). These rows outlive their repository.
+CREATE TABLE purged_file (
+    repo_id INTEGER NOT NULL,
+    path TEXT NOT NULL,
+    sha256 BLOB NOT NULL,
+    name TEXT,
+    version TEXT,
+    is_part INTEGER NOT NULL,               -- a hidden file, such as a layer
+    purged_ms INTEGER NOT NULL,
+    PRIMARY KEY (repo_id, path, sha256)
+) WITHOUT ROWID;
+CREATE INDEX purged_file_by_digest ON purged_file (sha256);
+
+-- The repositories of those files. A later repository with the same name obeys their records too.
+CREATE TABLE purged_repository (
+    repo_id INTEGER NOT NULL PRIMARY KEY,
+    name TEXT NOT NULL,                     -- the last one, once the repository has been deleted
+    type TEXT NOT NULL,
+    is_whole INTEGER NOT NULL DEFAULT 0     -- the repository itself was purged
+);
+CREATE INDEX purged_repository_by_name ON purged_repository (name);
+
+-- Purged files that a restore has left out, and that the restored indexes still list.
+CREATE TABLE purged_listing (
+    repo_id INTEGER NOT NULL,
+    path TEXT NOT NULL,
+    PRIMARY KEY (repo_id, path)
+) WITHOUT ROWID;
+
+-- Tells every node when to erase the traces of purged rows from its disk (pantera/meta/erasure.h). At most one row.
+CREATE TABLE erasure (
+    id INTEGER NOT NULL PRIMARY KEY CHECK (id = 1),
+    wanted_ms INTEGER,                      -- the first purge since the last order; NULL: there is none
+    generation INTEGER NOT NULL DEFAULT 0   -- counts the orders
+);
