@@ -9,6 +9,8 @@
 #include "pantera/meta/fleet/workload.h"
 #include "pantera/registry/search_job.h"
 
+#define DIGEST_PREFIX "sha256:"
+
 enum affected_list {
     LIST_STORED,
     LIST_HOSTED, /* has the name and the version of a public package that an advisory names */
@@ -28,6 +30,7 @@ struct affected_gaps {
     int64_t dropped, dropped_images;
     int64_t hosted_downloads;
     int64_t oldest_scan_ms;
+    bool has_layer; /* a digest is that of an image's layer */
     json_t *unchecked_families, *scanned_families;
     json_t *ids_without_cve; /* of findings in scans */
     json_t *hosted_repos, *unseen_names;
@@ -54,7 +57,7 @@ struct affected {
     json_t *named;            /* the keys of `packages` that a question has named itself */
     bool has_campaign;        /* among the questions */
     bool has_skipped_members; /* of a campaign or a file name, so an empty answer proves nothing */
-    json_t *digests;          /* of campaigns, as keys; only workloads are searched for them */
+    json_t *digests;          /* of questions and campaigns, as keys with DIGEST_PREFIX */
     enum err name_err;        /* the name looks wrong, so "nobody" would mislead */
     struct contents_search *contents;
     struct download_search *downloads;
@@ -90,6 +93,9 @@ struct download_label {
 /* Takes the label's item. */
 void affected_downloads_want(struct affected *f, int64_t version_id, struct download_label label);
 void affected_downloads_list(struct affected *f);
+
+/* digests.c */
+void affected_digests_search(struct affected *f);
 
 /* file_names.c. Returns what a user's name stands for, as an object of {package, versions}. */
 json_t *affected_name_resolve(struct affected *f, const char *family, const char *name, const char *versions);

@@ -260,9 +260,20 @@ static void fleet_gaps(struct affected *f)
                 count_text(f, (int64_t)(count - AGENTS_SHOWN), "more agent"));
 }
 
+static void digest_gaps(struct affected *f)
+{
+    if (json_object_size(f->digests) > 0)
+        gap_add(f, "digests",
+                "copies inside archives and layers, and the downloads of files that have expired or were "
+                "evicted. Downloads are recorded by version, so they include a version's other files");
+    if (f->gaps.has_layer)
+        gap_add(f, "digests", "which images have this layer, and who has pulled them; ask for those images");
+}
+
 void affected_gaps_describe(struct affected *f)
 {
     name_gaps(f);
+    digest_gaps(f);
     content_gaps(f);
     archive_gaps(f);
     if (json_array_size(f->advisories)) {

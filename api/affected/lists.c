@@ -2,7 +2,8 @@
 /* Fills the lists of an answer to "what is affected by these packages?" (enum affected_list). It runs on the
  * pool, and counts the *gaps* on the way: whatever it cannot check. affected_lists_make takes these steps:
  *
- *   1. package_search, for each package: where it is stored, and who has downloaded it.
+ *   1. package_search, for each package: where it is stored, and who has downloaded it. digests.c does
+ *      the same for each digest.
  *   2. on_image and on_package_with_hits: the holders that contain one of the packages, and who has pulled
  *      them.
  *   3. on_package_with_gaps: the packages whose contents are not wholly known.
@@ -462,15 +463,15 @@ static void on_package_with_gaps(const struct contents_holder *h, void *visit)
         gaps_count(visit);
 }
 
-static void digests_search(struct affected *f)
+static void holders_search(struct holder_visit *visit)
 {
-    const json_t *unused;
-    const char *digest;
+    const struct affected *f = visit->affected;
 
-    json_object_foreach (f->digests, digest, unused) {
-        workload_search_label(f->workloads, item_new(NULL, digest, NULL));
-        workload_search_digest(f->workloads, digest);
-    }
+    contents_each_image(f->reader, on_image, visit);
+    const char *documents = contents_search_documents(f->contents);
+    if (documents)
+        contents_packages_with(f->reader, documents, on_package_with_hits, visit);
+    contents_each_partly_known(f->reader, on_package_with_gaps, visit);
 }
 
 static void workloads_list(struct affected *f)
@@ -501,13 +502,9 @@ void affected_lists_make(struct affected *f)
         f->workloads = workload_search_new(f->reader, f->arena);
     json_object_foreach (f->packages, key, package)
         package_search(f, key, package);
-    if (f->workloads)
-        digests_search(f);
-    contents_each_image(f->reader, on_image, &visit);
-    const char *documents = contents_search_documents(f->contents);
-    if (documents)
-        contents_packages_with(f->reader, documents, on_package_with_hits, &visit);
-    contents_each_partly_known(f->reader, on_package_with_gaps, &visit);
+    affected_digests_search(f);
+    if (json_object_size(f->packages) > 0 || json_array_size(f->advisories) > 0)
+        holders_search(&visit);
     affected_downloads_list(f);
     if (f->workloads)
         workloads_list(f);

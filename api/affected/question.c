@@ -11,6 +11,7 @@
 #include "api/affected/affected.h"
 #include "api/internal.h"
 #include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/format/component.h"
 #include "pantera/meta/policy/notation.h"
@@ -75,7 +76,7 @@ static enum err advisory_read(struct affected *f, const char *id, struct why *wh
 
 static const char *member_digest(const struct affected *f, const json_t *member)
 {
-    return arena_printf(f->arena, "sha256:%s", json_get_text(member, "key"));
+    return arena_printf(f->arena, DIGEST_PREFIX "%s", json_get_text(member, "key"));
 }
 
 /* A campaign's packages and digests come from blocks and reports, which not everybody may see. */
@@ -102,22 +103,33 @@ static enum err campaign_read(struct affected *f, const char *name, const char *
         const char *type = json_get_text(member, "type");
         if (strcmp(type, BLOCK_DIGEST) == 0)
             json_object_set_new(f->digests, member_digest(f, member), json_null());
-        if (strcmp(type, "package") != 0) {
+        else if (strcmp(type, "package") == 0)
+            subject_add(f, json_get_text(member, "kind"), json_get_text(member, "package"),
+                        json_get_text(member, "versions"));
+        else
             unchecked++;
-            continue;
-        }
-        subject_add(f, json_get_text(member, "kind"), json_get_text(member, "package"),
-                    json_get_text(member, "versions"));
     }
     f->has_skipped_members |= unchecked > 0;
     if (unchecked)
         json_array_append_new(
             f->unchecked,
-            json_pack(
-                "{s:s, s:o}", "kind", "campaign", "message",
-                json_sprintf("the digest, upstream and IP address indicators in campaign %s (%zu in total). "
-                             "Digests were checked against running workloads, but not against stored files",
-                             filter.campaign, unchecked)));
+            json_pack("{s:s, s:o}", "kind", "campaign", "message",
+                      json_sprintf("the upstream and IP address indicators in campaign %s (%zu in total)",
+                                   filter.campaign, unchecked)));
+    return OK;
+}
+
+static enum err digest_read(struct affected *f, const char *hex, const char *versions, struct why *why)
+{
+    unsigned char sha256[32];
+    char lower_case[2 * sizeof sha256 + 1];
+
+    if (versions)
+        return fail_input(why, "versions", "'versions' cannot be used with a digest");
+    if (strlen(hex) != 2 * sizeof sha256 || !hex_decode(hex, 2 * sizeof sha256, sha256))
+        return fail(why, ERR_BAD_REQUEST, "a digest must have 64 hexadecimal digits after " DIGEST_PREFIX);
+    hex_encode(sha256, sizeof sha256, lower_case);
+    json_object_set_new(f->digests, arena_printf(f->arena, DIGEST_PREFIX "%s", lower_case), json_null());
     return OK;
 }
 
@@ -129,8 +141,8 @@ static enum err question_read(struct affected *f, const char *question, const ch
 
     if (strncasecmp(question, CAMPAIGN_PREFIX, strlen(CAMPAIGN_PREFIX)) == 0)
         return campaign_read(f, question + strlen(CAMPAIGN_PREFIX), versions, why);
-    if (strncasecmp(question, "sha256:", strlen("sha256:")) == 0)
-        return fail(why, ERR_BAD_REQUEST, "a digest requires an image name; use FORMAT:IMAGE@DIGEST");
+    if (strncasecmp(question, DIGEST_PREFIX, strlen(DIGEST_PREFIX)) == 0)
+        return digest_read(f, typed_trim(f->arena, question + strlen(DIGEST_PREFIX)), versions, why);
     if (!names_format && versions)
         return fail_input(why, "versions", "'versions' requires a package; use FORMAT:PACKAGE");
     if (!names_format)

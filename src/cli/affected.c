@@ -234,22 +234,33 @@ static void unknown_print(struct cli *cli, const json_t *answer)
                                       "TAGS:tags", "WHY:reason", NULL });
 }
 
+/* A question about a digest has no packages. */
+static void packages_print(struct cli *cli, const json_t *packages)
+{
+    if (cli_option(cli, "from")) {
+        printf("\nPackages checked: %zu\n", json_array_size(packages));
+    } else if (json_array_size(packages) > 0) {
+        putchar('\n');
+        cli_table(packages,
+                  (const char *const[]){ "FORMAT:format", "PACKAGE:package", "VERSIONS:versions", NULL });
+    }
+}
+
 static void answer_print(struct cli *cli, const json_t *answer)
 {
     static const char *const columns[] = { "REPOSITORY:repository", "PACKAGE:package", "VERSION:version",
                                            NULL };
+    json_t *row;
+    size_t i;
 
     verdict_print(cli, answer);
-    putchar('\n');
-    if (cli_option(cli, "from"))
-        printf("Packages checked: %zu\n", json_array_size(json_object_get(answer, "packages")));
-    else
-        cli_table(json_object_get(answer, "packages"),
-                  (const char *const[]){ "FORMAT:format", "PACKAGE:package", "VERSIONS:versions", NULL });
+    packages_print(cli, json_object_get(answer, "packages"));
     if (items_of(answer, "running"))
         list_print(answer, "running", "In use",
                    (const char *const[]){ "CLUSTER:cluster", "NAMESPACE:namespace", "KIND:kind",
                                           "WORKLOAD:workload", "RUNNING:running", "IMAGE:image", NULL });
+    json_array_foreach (items_of(answer, "stored"), i, row)
+        deletions_mark(row);
     list_print(answer, "stored", "Stored", columns);
     if (json_array_size(items_of(answer, "hosted")))
         list_print(answer, "hosted", "Hosted packages with the same name", columns);
