@@ -77,15 +77,15 @@ export async function signInScreen(done) {
   ]);
   return {
     title: t('sign in'),
-    content: [h(
-        'div', {class: 'sign-in'}, h('h1', null, t('sign in')), place,
-        providers.filter((p) => p.enabled && !['local', 'ldap'].includes(p.type))
-            .map((p) => action(t('sign in with', {name: p.type}), () => leaveFor(p.type))),
-        h('details', {class: 'fold'}, h('summary', null, t('first sign-in')),
-          h('div', null, h('p', null, t('first sign-in.where')),
-            command('cat /var/lib/pantera/admin-password'), h('p', null, t('first sign-in.lost')),
-            command('panterad -f /etc/pantera/pantera.yml --reset-admin'))),
-        manualLink('docs/README.md', t('manual.title')))]
+    content:
+        [h('div', {class: 'sign-in'}, h('h1', null, t('sign in')), place,
+           providers.filter((p) => p.enabled && !['local', 'ldap'].includes(p.type))
+               .map((p) => action(t('sign in with', {name: p.type}), () => leaveFor(p.type))),
+           h('details', {class: 'fold'}, h('summary', null, t('first sign-in')),
+             h('div', null, h('p', null, t('first sign-in.where')),
+               command('cat /var/lib/pantera/admin-password'), h('p', null, t('first sign-in.lost')),
+               command('panterad -f /etc/pantera/pantera.yml --reset-admin'))),
+           manualLink('docs/README.md', t('manual.title')))]
   };
 }
 

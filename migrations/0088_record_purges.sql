@@ -27,7 +27,7 @@ CREATE TABLE purged_listing (
     PRIMARY KEY (repo_id, path)
 ) WITHOUT ROWID;
 
--- Tells every node when to erase the traces of purged rows from its disk (pantera/meta/erasure.h). At most one row.
+-- Tells every node when to erase the traces of purged rows (pantera/meta/erasure.h). At most one row.
 CREATE TABLE erasure (
     id INTEGER NOT NULL PRIMARY KEY CHECK (id = 1),
     wanted_ms INTEGER,                      -- the first purge since the last order; NULL: there is none

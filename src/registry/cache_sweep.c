@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keeps this node's disk cache free of objects that the metadata no longer names. Only the leader deletes an
- * object, so the other nodes would keep their copies of a purged file until they need the room. Comparing with
- * the present metadata also covers a node that was down, and a restore. */
+ * object, so the other nodes would keep their copies of a purged file until they need the room. Comparing
+ * with the present metadata also covers a node that was down, and a restore. */
 #include "pantera/base/clock.h"
 #include "pantera/base/work.h"
 #include "pantera/meta/artifacts/blob.h"

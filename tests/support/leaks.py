@@ -98,7 +98,8 @@ class Leak:
     def stored_paths(self, node):
         """Also those of indexes and layers."""
         return [path for (path,) in select(
-            node, "SELECT path FROM artifact JOIN repository r ON r.id = repo_id WHERE r.name = ?", self.repo)]
+            node, "SELECT path FROM artifact JOIN repository r ON r.id = repo_id WHERE r.name = ?",
+            self.repo)]
 
     def linked_paths(self, repo):
         """The indexes that a signed root document names by their digests."""
@@ -117,7 +118,8 @@ class Leak:
             yield path, admin.repo("GET", f"/{repo}/{quote(path)}")
             yield path, admin.api("GET", f"{api}/artifact/download?path={quote(path)}")
             if "/_blobs/" in path:
-                yield path, admin.repo("GET", f"/v2/{repo}/" + path.replace("_blobs/sha256/", "blobs/sha256:"))
+                by_digest = path.replace("_blobs/sha256/", "blobs/sha256:")
+                yield path, admin.repo("GET", f"/v2/{repo}/{by_digest}")
         page = f"{api}/packages/{quote(kind.named(self.package))}"
         for route in f"{api}/packages", page, f"/search?q={quote(SECRET.split()[0])}&repo={repo}":
             yield route, admin.api("GET", route)

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The origin of an imported file: {from, ms?, overwrite, include_purged?}. A write with an origin replaces only files that
- * have one, unless `overwrite` is true, and brings back no purged file without `include_purged`. `ms` is the file's publication date, and clients see it as the time
- * of change. Without it, the file is undated. Sweeps and `unused_for` keep counting from the write, because
- * the downloads at the origin are not known. */
+/* The origin of an imported file: {from, ms?, overwrite, include_purged?}. A write with an origin replaces
+ * only files that have one, unless `overwrite` is true. It brings back a purged file only with
+ * `include_purged`. `ms` is the file's publication date, and clients see it as the time of change. Without
+ * it, the file is undated. Sweeps and `unused_for` keep counting from the write, because the downloads at the
+ * origin are not known. */
 #ifndef PANTERA_REGISTRY_ORIGIN_H
 #define PANTERA_REGISTRY_ORIGIN_H
 

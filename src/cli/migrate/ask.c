@@ -32,7 +32,7 @@ static void read_headers(struct exchange *exchange)
     c->answer.is_stale = client_header(r, "x-pantera-stale") != NULL;
 }
 
-/* Writes at most two headers, and those of an origin. Copying or comparing a file must not count as a use of it. */
+/* Writes at most two headers, and an origin's. Copying or comparing a file must not count as a use of it. */
 static void our_headers_add(struct arena *a, const struct question *q, const char **next)
 {
     if (!q->is_push_probe && (!q->header || strcmp(q->header, SCAN_PURPOSE_HEADER) != 0))

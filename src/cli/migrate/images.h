@@ -61,7 +61,7 @@ void image_push(struct import *im, struct image *image);
 void image_trim(struct image *image, json_t *kept);
 
 /* --- image_purged.c --- */
-/* Drops the manifests that were purged from im->repo, with their tags and layers, and counts them as failed. */
+/* Drops the manifests that were purged from im->repo, with their tags and layers. They count as failed. */
 void image_purged_drop(struct import *im, struct image *image);
 
 /* --- image_dates.c --- */

@@ -114,8 +114,8 @@ static bool is_unpublished(const struct text *t)
     return !json_object_size(t->places) && json_object_get(t->times, "unpublished");
 }
 
-/* The first pass. `own` (or NULL) gets the members that we do not write ourselves. "_moved" and
- * the readme's owner are internal. "_rev" is left out if several documents are merged, because it would match none of them. */
+/* The first pass. `own` (or NULL) gets the members that we do not write ourselves. "_moved" and the readme's
+ * owner are internal. "_rev" is left out if several documents are merged, because it would match none. */
 static bool text_read(struct text *t, const struct document_source *source, bool joined, struct buf *own)
 {
     static const char *const ours[] = { "name", "_moved", NPM_README_OWNER, NULL };

@@ -112,7 +112,7 @@ json_t *purge_scope_indexes(struct meta_reader *r, struct arena *a, const struct
     return ids;
 }
 
-/* A location's claim outlasts the list of jobs. If that list has forgotten its backups, they may be recent. */
+/* A location's claim outlasts the list of jobs. Backups that the list has forgotten may be recent. */
 json_t *backup_locations_since(struct meta_reader *r, struct arena *a, int64_t since_ms)
 {
     struct sql *q =

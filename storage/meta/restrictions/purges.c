@@ -68,7 +68,7 @@ static void files_delete(struct txn *t)
     json_decref(item);
 }
 
-/* These are the files that files_delete has just deleted, and those that were deleted at the restore point. */
+/* Purges what files_delete has just deleted, and what was already deleted at the restore point. */
 static void deleted_files_purge(struct txn *t)
 {
     struct sql *q = sql_txn(t, "WITH found AS MATERIALIZED (SELECT f.id FROM " RECORDED(

@@ -44,7 +44,8 @@ def remains(client, deletion):
 
 
 def places(client, deletion):
-    return {(item["kind"], item["repository"], item.get("name")) for item in remains(client, deletion)["items"]}
+    items = remains(client, deletion)["items"]
+    return {(item["kind"], item["repository"], item.get("name")) for item in items}
 
 
 def publish_npm(client, repo, version, readme=None, tag="latest"):
@@ -127,7 +128,8 @@ def test_tags_and_shared_layers_are_listed(make_node, tmp_path):
     site.push("images/app", image_of("stored", b"base"), "2")
     site.delete("images/app", sha(site.push("images/app", image_of("deleted", b"older")).data))
     site.delete("images/app", "latest")
-    assert places(site.client, 2) == {("file", "images", "app:1"), ("file", "images", f"app@{sha(leaked.data)}")}
+    assert places(site.client, 2) == {("file", "images", name)
+                                      for name in ("app:1", f"app@{sha(leaked.data)}")}
     Deletions(site.client, "images").purge(2)
     site.delete("images/app", sha(leaked.data))
     layer = "app/_blobs/sha256/{}".format
@@ -164,11 +166,12 @@ def test_layers_that_are_not_collected_yet_are_purged(make_node, tmp_path, whole
     leaked = site.push("images/app", image_of("leaked", b"base", SECRET), "leaked")
     node.stop()
     with contextlib.closing(sqlite3.connect(f"{node.data}/replica.db")) as db, db:
-        db.execute("""WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < 4000)
+        db.execute("""
+            WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < 4000)
             INSERT INTO artifact (repo_id, path, blob_id, size, content_type, created_ms, modified_ms, name,
                                   version, doc)
-            SELECT repo_id, path || n, blob_id, size, content_type, created_ms, modified_ms, name, version || n,
-                   1000 + n FROM numbers, artifact WHERE path = 'app/_tags/clean'""")
+            SELECT repo_id, path || n, blob_id, size, content_type, created_ms, modified_ms, name,
+                   version || n, 1000 + n FROM numbers, artifact WHERE path = 'app/_tags/clean'""")
     site.client = node.start().admin()
     site.delete("images/app", sha(leaked.data))
     Deletions(site.client, "images").purge(None if whole_repository else 1)
@@ -190,7 +193,8 @@ def test_an_import_keeps_other_images_with_a_purged_layer(site, tmp_path):
     site.run("repo", "purge", "images")
     site.run("import", str(tmp_path / "export"), "images", code=FAILED)
     images.pull("images/app", "clean")
-    assert not images.has("images/app", "blobs", DIGEST) and not images.has("images/app", "manifests", "leaked")
+    assert not images.has("images/app", "blobs", DIGEST)
+    assert not images.has("images/app", "manifests", "leaked")
 
 
 # --- npm's description and readme ---
