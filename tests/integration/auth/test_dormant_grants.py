@@ -118,6 +118,19 @@ def test_a_component_follows_its_repository_and_is_in_the_access_list(bench):
     assert dialect(admin, "DELETE", "/packyard/api/v1/components/free").status == 204
 
 
+def test_no_key_of_a_large_component_opens_the_next_one_with_its_name(bench):
+    admin, api = bench.admin, "/packyard/api/v1"
+    component = {"rpm": bench.repository("rpm")}
+    assert dialect(admin, "PUT", f"{api}/components/large", component).status == 200
+    keys = [dialect(admin, "POST", f"{api}/keys", {"component": "large", "label": "key"}).json()["id"]
+            for _ in range(1002)]
+    oldest = Client(admin.node, "subscriber", keys[0])
+    oldest.get("/rpm/large/repodata/repomd.xml")
+    assert dialect(admin, "DELETE", f"{api}/components/large").status == 204
+    assert dialect(admin, "PUT", f"{api}/components/large", component).status == 200
+    oldest.get("/rpm/large/repodata/repomd.xml", 401)
+
+
 def test_only_members_see_a_project_and_an_undo_brings_them_back(bench):
     admin, projects = bench.admin, "/denia/v1/projects"
     puller = person(admin, "puller", {"shop": ["read"]})

@@ -184,12 +184,12 @@ class GrantHistory:
             pass
         self.done.append((action.__name__, detail))
 
-    def check(self):
+    def check(self, node):
         """Returns how many requests were allowed."""
         allowed = 0
         for label, holder in self.holders.items():
             for name, repository in self.existing().items():
-                response = holder.client.repo("GET", f"/{name}/a/file")
+                response = holder.client.at(node).repo("GET", f"/{name}/a/file")
                 expected = (200,) if repository in holder.targets else (401, 403, 404)
                 assert response.status in expected, f"{label} reads {name} after {self.done}"
                 allowed += response.status == 200
@@ -201,8 +201,18 @@ def test_grants_follow_their_repository(bench, seed):
     history, allowed = GrantHistory(bench.admin, seed), 0
     for _ in range(STEPS):
         history.step()
-        allowed += history.check()
+        allowed += history.check(bench.admin.node)
     assert allowed > 0
+
+
+@pytest.mark.long
+def test_every_node_follows_at_once(make_cluster, s3, s3_prefix):
+    nodes = make_cluster(storage=s3.storage(s3_prefix)).nodes
+    history = GrantHistory(nodes[0].admin(), 1)
+    for _ in range(STEPS):
+        history.step()
+        for node in nodes:
+            history.check(node)
 
 
 class OwnerHistory:
