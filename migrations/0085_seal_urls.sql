@@ -1,6 +1,7 @@
--- Earlier releases listened on all addresses by default. A registry that is in use keeps that default, because its
--- clients may be on other machines (src/listen_host.c).
-INSERT INTO counter (name, value) SELECT 'listens_on_all_addresses', 1 WHERE EXISTS (SELECT 1 FROM signing_key);
+-- Earlier releases listened on all addresses by default. A registry that is in use keeps that default,
+-- because its clients may be on other machines (src/listen_host.c).
+INSERT INTO counter (name, value) SELECT 'listens_on_all_addresses', 1
+    WHERE EXISTS (SELECT 1 FROM signing_key);
 
 -- Seals the URLs that earlier releases stored in plain text (storage/meta/sealed_url.h).
 INSERT INTO rewrite (name, subject, statement, condition) VALUES
@@ -10,7 +11,8 @@ INSERT INTO rewrite (name, subject, statement, condition) VALUES
     ('URLs of webhooks', 'webhook',
      'UPDATE webhook SET url = url_seal(url),
           problem = iif(problem GLOB ''the receiver returned *'', substr(problem, 1, 25), problem)', 'true'),
-    ('responses to webhooks', 'webhook_delivery', 'UPDATE webhook_delivery SET message = substr(message, 1, 25)',
+    ('responses to webhooks', 'webhook_delivery',
+     'UPDATE webhook_delivery SET message = substr(message, 1, 25)',
      'message GLOB ''the receiver returned *'''),
     ('errors of periodic work', 'periodic_work',
      'UPDATE periodic_work SET error = substr(error, 1, instr(error, ''the receiver returned '') + 24)',

@@ -44,11 +44,13 @@ void admin_password_deliver(const struct config *config, const char *password)
     arena_init(&a);
     const char *path = file_path(&a, config);
     admin_password_discard(config);
+    /* The image has no program that prints a file. */
+    const char *advice = config->is_in_container ? "or run `panterad --reset-admin` in this container"
+                                                 : "delete the file after you have signed in";
     if (isatty(STDERR_FILENO) && !config->is_in_container)
         log_say("admin password: %s   (user %s; shown this once)\n", password, user);
     else if (file_write(path, password))
-        log_say("admin password is in %s   (user %s; delete the file after you have signed in)\n", path,
-                user);
+        log_say("admin password is in %s   (user %s; %s)\n", path, user, advice);
     else
         log_error("main",
                   "cannot write the password of '%s' to %s: %s. Run `panterad --reset-admin` for a new one",

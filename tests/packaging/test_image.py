@@ -68,6 +68,7 @@ def test_bill_of_materials(blobs):
     manifest, blob = blobs
     config = json.load(blob(manifest["config"]["digest"]))
     assert config["config"]["User"] == "10001:10001"
+    assert "PANTERA_NODE_IN_CONTAINER=true" in config["config"]["Env"]  # or no published port would work
     assert packages["pantera"]["licenseDeclared"] == "Apache-2.0" and "libs3-dev" not in packages
 
 

@@ -84,7 +84,8 @@ def test_cluster_script_makes_the_given_administrator(tmp_path, server):
     secret.write_text("securePassword123\n")
     try:
         said = run("up", PANTERA_USER_NAME="root", PANTERA_USER_PASS_FILE=str(secret))
-        assert said.returncode == 0 and "user root, password securePassword123" in said.stdout, said.stdout
+        assert said.returncode == 0 and "user root, password in" in said.stdout, said.stdout
+        assert "securePassword123" not in said.stdout
         assert Client(node).login("root", "securePassword123").must("GET", "/auth/me")["name"] == "root"
         checked = subprocess.run([os.path.join(os.path.dirname(binary()), "pantera"), "check",
                                   "--user", "root", "--pass", "securePassword123",
