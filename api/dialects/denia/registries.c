@@ -41,11 +41,12 @@ static unsigned kind_of(const json_t *remote)
 
 /* --- describing --- */
 
-static const char *endpoint_of(const json_t *remote)
+/* Only the host: an administrator may have added a path, and paths can contain tokens. */
+static const char *endpoint_of(struct arena *a, const json_t *remote)
 {
     const char *url = json_string_value(json_object_get(remote, "url"));
     const char *endpoint = url ? url_after_scheme(url) : NULL;
-    return endpoint ? endpoint : "";
+    return endpoint ? arena_strndup(a, endpoint, strcspn(endpoint, "/?")) : "";
 }
 
 /* A registry's repository is created as PROJECT-NAME, but either repository can be renamed later. */
@@ -65,8 +66,8 @@ static json_t *described(struct http_request *req, const struct repository_row *
     unsigned kind = kind_of(remote);
     json_t *registry = json_pack(
         "{s:s, s:s, s:s, s:s, s:s, s:s?}", "id", row->name, "project_id", project, "name",
-        name_within(project, row->name), "endpoint", endpoint_of(remote), "auth_kind", kinds[kind].name,
-        "credential_ref",
+        name_within(project, row->name), "endpoint", endpoint_of(&req->arena, remote), "auth_kind",
+        kinds[kind].name, "credential_ref",
         kind == ANONYMOUS_KIND ? NULL : arena_printf(&req->arena, "registry-%lld", (long long)row->id));
     json_decref(config);
     return registry;
@@ -173,7 +174,7 @@ static enum err registry_read(struct http_request *req, const json_t *body, json
     if (!remote)
         return fail(why, ERR_CONFLICT, "this repository is no longer a proxy; contact an administrator");
     const char *endpoint = api_string(body, "endpoint", &bad);
-    if (!endpoint || !*endpoint || strcmp(endpoint, endpoint_of(remote)) != 0) {
+    if (!endpoint || !*endpoint || strcmp(endpoint, endpoint_of(&req->arena, remote)) != 0) {
         if ((e = endpoint_read(req, endpoint, &url, why)))
             return e;
         json_object_set_new(remote, "url", json_string(url));

@@ -83,6 +83,20 @@ def test_external_registry(make_node, tmp_path):
     skopeo.run("copy", "--src-tls-verify=false", "--src-creds", f"dev:{PASSWORD}", image, "dir:again")
 
 
+def test_a_registry_does_not_show_the_path_of_its_remote(make_bench):
+    bench = make_bench()
+    auth, registry = bench.admin.authorization, {"endpoint": "registry.example", "auth_kind": "anonymous"}
+    remotes = [{"url": "https://registry.example/a-token"}]
+    assert ask(bench.node, "POST", "/projects", {"name": "team"}, auth).status == 200
+    made = ask(bench.node, "POST", "/projects/team/registries", registry | {"name": "far"}, auth)
+    assert made.status == 201
+    bench.admin.must("PATCH", "/repositories/team-far", {"repo": {"remotes": remotes}})
+
+    saved = ask(bench.node, "PUT", "/projects/team/registries/team-far", registry, auth)
+    assert saved.json()["endpoint"] == "registry.example"
+    assert bench.admin.must("GET", "/repositories/team-far")["repo"]["remotes"][0]["url"] == remotes[0]["url"]
+
+
 def test_the_cache_cleanup_follows_the_rules_of_eviction(make_bench):
     bench = make_bench()
     auth, blob = bench.admin.authorization, b"layer"
