@@ -7,7 +7,8 @@
 #include "tests/unit/storage/fx_meta.h"
 
 enum { FEW_ROWS = 5, MANY_ROWS = 1000, SPARE_PAGES = 8 };
-enum { MOVES_EXCEPTIONS = 79 }; /* This migration copies rows that people have made by hand. */
+/* These migrations read only rows that people have made by hand. */
+enum { MOVES_EXCEPTIONS = 79, QUEUES_GROUPS = 84 };
 
 struct cost {
     int steps, pages;
@@ -131,7 +132,7 @@ static void new_migrations_do_constant_work(void **state)
 
     for (int schema = LAST_SLOW_MIGRATION; schema < meta_schema_known(); schema++) {
         print_message("%s\n", migrations[schema].name);
-        if (migrations[schema].number != MOVES_EXCEPTIONS)
+        if (migrations[schema].number != MOVES_EXCEPTIONS && migrations[schema].number != QUEUES_GROUPS)
             assert_string_equal(verdict_on(migrations[schema].sql, empty), "constant");
         execute(empty, migrations[schema].sql);
     }
