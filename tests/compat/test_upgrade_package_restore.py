@@ -26,6 +26,6 @@ def test_a_backup_of_an_earlier_release(make_node, tmp_path, release):
     wait_state(site.admin, "done")
     site.admin.must("DELETE", "/repositories/libs/packages", {"path": "ui"})
     Deletions(site.admin, "libs").purge()
-    site.cli()("package", "restore", "libs", "ui", "2.0.0")
+    site.cli()("package", "restore", "libs", "ui", "2.0.0", "--include-purged")
     assert NPM.versions(site.admin, "libs", "ui") == {"2.0.0"}
     assert NPM.download(site.admin, "libs", "ui", "2.0.0").body == tarball

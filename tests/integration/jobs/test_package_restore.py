@@ -23,9 +23,9 @@ MAVEN, NPM = KINDS["maven"], KINDS["npm"]
 
 class PackageSite(BackupSite):
     def restore_package(self, *words, code=0):
-        """Returns the messages and the output."""
+        """Returns the messages and the output. These tests lose their files by purging them."""
         cli = self.cli()
-        out = cli("package", "restore", *words, code=code)
+        out = cli("package", "restore", *words, "--include-purged", code=code)
         return cli.err + out
 
     def paths(self):
@@ -223,7 +223,7 @@ def test_three_nodes_read_only_the_package_and_outlast_their_leader(make_cluster
     bucket.reads.clear()
     with bucket.held_back():
         bucket.calls.clear()
-        command = cli.start("package", "restore", "libs", "ui")
+        command = cli.start("package", "restore", "libs", "ui", "--include-purged")
         wait_until("an object is being stored", lambda: any(call[0] == "PUT" for call in bucket.calls))
         leader.kill()
     _, errors = command.communicate(timeout=60)
