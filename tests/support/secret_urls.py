@@ -5,9 +5,10 @@ import hashlib
 from replicas import select
 
 
-def echo(status):
+def echo(status, content_type="text/plain"):
     """An error page that repeats the URL, as those of Express and Apache do."""
-    return lambda handler: handler.answer(status, f"Cannot {handler.command} {handler.path}".encode())
+    return lambda handler: handler.answer(status, f"Cannot {handler.command} {handler.path}".encode(),
+                                          {"Content-Type": content_type})
 
 
 def chart_offer(up, folder):

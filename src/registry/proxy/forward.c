@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sends a request to a proxy's first remote and passes the response
  * back, whatever its status. Nothing is stored. One piece of the response is in memory at a
- * time. */
+ * time. Error pages often repeat the URL, whose path can be a token, so they are masked first. */
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
 #include "pantera/base/memory.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url_mask.h"
 #include "pantera/http/record.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/registry/denied.h"
@@ -39,6 +41,11 @@ struct forward {
     char piece[PIECE];
     size_t piece_size, piece_at;
     int64_t received;
+    struct {
+        int status; /* 0: the response is not an error page */
+        const char *type;
+        bool is_readable;
+    } page;
     bool asking, begun, writing, paused, over, broken, lacks_memory;
 };
 
@@ -104,6 +111,10 @@ static bool on_data(struct upstream_request *r, const void *data, size_t size)
 {
     struct forward *w = r->arg;
 
+    if (w->page.is_readable && w->collected.length + size <= PIECE)
+        w->page.is_readable = buf_add(&w->collected, data, size) == OK;
+    else
+        w->page.is_readable = false;
     w->lacks_memory =
         w->lacks_memory || (w->read && w->collected.length + size > PIECE && !memory_has_room(size));
     if (w->read && (w->lacks_memory || buf_add(&w->collected, data, size) != OK))
@@ -133,21 +144,53 @@ static enum err may_ask(struct upstream_request *r, const char *url, struct why 
     return upstream_judge(w->worker->registry, w->proxy_id, url, why);
 }
 
+static void header_pass_on(struct forward *w, const char *name, bool may_repeat_url)
+{
+    const char *value = upstream_header(&w->request, name);
+
+    if (value)
+        http_set_header(w->req, name,
+                        may_repeat_url ? url_echoes_mask(&w->arena, value, w->remote.url) : value);
+}
+
+/* No API that we forward to uses HTML, so such a page is an error even with the status 200. */
+static bool is_error_page(int status, const char *type)
+{
+    return status >= 400 || (type && strncasecmp(type, "text/html", strlen("text/html")) == 0);
+}
+
 static void on_head(struct upstream_request *r)
 {
+    static const char *const of_content[] = { "etag", "last-modified", "vary", "content-encoding" };
     struct forward *w = r->arg;
+    const char *type = upstream_header(r, "content-type");
 
     if (!w->req || w->read)
         return;
-    const char *const kept[] = { "etag",        "last-modified", "vary",   "content-encoding",
-                                 "retry-after", "link",          w->notice };
-    for (size_t i = 0; i < sizeof kept / sizeof *kept; i++) {
-        const char *value = upstream_header(r, kept[i]);
-        if (value)
-            http_set_header(w->req, kept[i], value);
+    header_pass_on(w, "retry-after", false);
+    header_pass_on(w, "link", true);
+    header_pass_on(w, w->notice, true);
+    if (is_error_page(r->status, type)) {
+        w->page.status = r->status;
+        w->page.type = arena_strdup_or_null(&w->arena, type);
+        w->page.is_readable = !upstream_header(r, "content-encoding");
+        return;
     }
+    for (size_t i = 0; i < sizeof of_content / sizeof *of_content; i++)
+        header_pass_on(w, of_content[i], false);
     w->begun = true;
-    http_reply_begin(w->req, r->status, upstream_header(r, "content-type"), r->length);
+    http_reply_begin(w->req, r->status, type, r->length);
+}
+
+/* Of a compressed or very long page, only the status is passed on. */
+static void error_page_send(struct forward *w)
+{
+    const char *text = "";
+
+    if (w->page.is_readable && w->collected.length > 0)
+        text = url_echoes_mask(&w->arena, arena_strndup(&w->arena, w->collected.data, w->collected.length),
+                               w->remote.url);
+    http_reply(w->req, w->page.status, w->page.type, text, strlen(text));
 }
 
 static void on_done(struct upstream_request *r)
@@ -171,6 +214,10 @@ static void on_done(struct upstream_request *r)
     }
     if (w->read && (r->status == 405 || r->status == 501)) { /* how a file server says that it lacks an API */
         forward_fail(w, ERR_NOT_FOUND, &r->why);
+        return;
+    }
+    if (w->page.status) {
+        error_page_send(w);
         return;
     }
     if (!w->begun) {
