@@ -2,13 +2,27 @@
 /* Keeps a new node without TLS off the network (listen_host.h). */
 #include "src/listen_host.h"
 
+#include <string.h>
+
+#include "pantera/base/address.h"
 #include "pantera/meta/upgrade.h"
+
+/* A proxy on this machine reaches loopback, and other clients should not get past it. */
+static bool has_remote_proxy(const struct config *c)
+{
+    struct network network;
+
+    for (const char **proxy = c->trusted_proxies; proxy && *proxy; proxy++) {
+        const char *kind = network_parse(*proxy, &network) ? address_special(&network.base) : NULL;
+        if (!kind || strcmp(kind, "loopback") != 0)
+            return true;
+    }
+    return false;
+}
 
 static bool is_configured_for_network(const struct config *c)
 {
-    bool has_proxies = c->trusted_proxies && *c->trusted_proxies;
-
-    return c->host_is_set || c->ssl || has_proxies || c->cluster_listen || c->is_in_container;
+    return c->host_is_set || c->ssl || has_remote_proxy(c) || c->cluster_listen || c->is_in_container;
 }
 
 /* The replica knows this, not the folder, so the answer stays the same after a restore or a move. */

@@ -19,6 +19,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/endpoint.h"
 #include "pantera/base/log.h"
+#include "pantera/base/loopback.h"
 #include "pantera/base/resources.h"
 #include "pantera/base/stall.h"
 #include "pantera/base/work.h"
@@ -317,6 +318,8 @@ static void announce(struct program *p)
     if (p->is_loopback_by_default)
         log_say("network       Only this machine can connect. For others, turn on TLS (meta.ssl), or set "
                 "PANTERA_HOST=:: for plain HTTP.\n");
+    else if (!p->tls && !authority_is_loopback(given))
+        log_say("network       Other machines can connect, without TLS.\n");
     if (isatty(STDOUT_FILENO) && !log_enabled(LOG_DEBUG))
         log_say("log           Showing warnings only. Redirect the output for full JSON logs.\n");
     if (p->config->upgrade_hold)

@@ -36,13 +36,19 @@ def test_a_node_that_is_meant_for_the_network_listens_on_it(make_node, reason):
     certs, address = certificates("exposure", 1).name, f"127.0.0.1:{free_port()}"
     files = {"cert": f"{certs}/node-1.pem", "key": f"{certs}/node-1.key"}
     config = {"tls": {"ssl": {"enabled": True, **files}},
-              "proxy": {"http_server": {"trusted_proxies": ["127.0.0.1"]}},
+              "proxy": {"http_server": {"trusted_proxies": ["127.0.0.1", "192.0.2.0/24"]}},
               "cluster": {"cluster": {"listen": address, "peers": [{"id": 1, "address": address}],
                                       "ca": f"{certs}/ca.pem", **files}}}
     env = {"host": {"PANTERA_HOST": "::"}, "container": {"PANTERA_NODE_IN_CONTAINER": "true"}}
     node = without_host(make_node, config.get(reason), env.get(reason)).start(wait=False)
     wait_until("the start", node.announced)
     assert LOOPBACK.isdisjoint(listening_addresses(node))
+    assert (b"can connect, without TLS" in Path(node.log_path).read_bytes()) == (reason != "tls")
+
+
+def test_a_proxy_on_the_same_machine_does_not_open_the_node(make_node):
+    node = without_host(make_node, {"http_server": {"trusted_proxies": ["127.0.0.0/8", "::1"]}}).start()
+    assert listening_addresses(node) <= LOOPBACK
 
 
 def test_the_first_password_goes_to_a_private_file(make_node):
