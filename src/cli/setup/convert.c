@@ -177,6 +177,9 @@ static const char *backup_make(struct arena *a, const char *path, const char *te
     }
     const char *copy = arena_printf(a, "%s%s/%s", backups, project, path);
     cli_folders_make(a, copy);
+    /* In CI containers, the home folder is often the project's. */
+    if (!setup_file_write(a, arena_printf(a, "%s/.gitignore", backups), "*\n", false))
+        return NULL;
     return setup_file_keep(a, copy, text);
 }
 

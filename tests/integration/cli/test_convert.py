@@ -270,6 +270,7 @@ def test_no_copy_is_left_in_the_project_and_foreign_folders_are_skipped(bench, c
     assert set(cli.folder.rglob("*")) == before
     (copy,) = cli.folder.parent.glob(".config/pantera/backups/**/app/.npmrc.pantera-1.bak")
     assert copy.read_text() == text and copy.stat().st_mode & 0o777 == 0o600
+    assert (cli.folder.parent / ".config/pantera/backups/.gitignore").read_text() == "*\n"
     cli("convert", proxy, "--from", "old.example", code=USAGE)
 
 
