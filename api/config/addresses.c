@@ -4,8 +4,14 @@
 
 #include <string.h>
 
+#include "api/config/plan.h"
 #include "pantera/base/json.h"
 #include "pantera/base/url_mask.h"
+
+bool may_see_remote_addresses(struct http_request *req, const char *repository)
+{
+    return may(req->principal, PERM_REPO_UPDATE) && may_read_object(req, "repository", repository);
+}
 
 void addresses_mask(struct arena *a, json_t *items)
 {

@@ -6,6 +6,7 @@
 
 #include "pantera/api.h"
 
+bool may_see_remote_addresses(struct http_request *req, const char *repository);
 /* `items` and `stored` are lists of objects with a `url`, or NULL. */
 void addresses_mask(struct arena *a, json_t *items);
 /* Replaces each mask in `items` by its address in `stored`. BAD_REQUEST: there is no clear match. */

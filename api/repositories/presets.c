@@ -3,6 +3,7 @@
  * preset has no credentials, because everybody who may create repositories can read it. */
 #include <string.h>
 
+#include "api/config/addresses.h"
 #include "api/internal.h"
 #include "api/repositories/remotes.h"
 #include "api/repositories/repositories.h"
@@ -39,11 +40,19 @@ json_t *preset_find(struct http_request *req, const char *name, const char *form
     return found;
 }
 
+/* Readers of the configuration do not need a preset's path, which can be a token. */
+static void presets_show(struct http_request *req, json_t *presets)
+{
+    if (!may(req->principal, PERM_REPO_CREATE))
+        addresses_mask(&req->arena, presets);
+}
+
 void presets_list(struct http_request *req)
 {
-    reply_json(req, 200,
-               json_pack("{s:o, s:o}", "presets", preset_list(worker_of(req)->reader), "built_in",
-                         presets_built_in()));
+    json_t *saved = preset_list(worker_of(req)->reader);
+
+    presets_show(req, saved);
+    reply_json(req, 200, json_pack("{s:o, s:o}", "presets", saved, "built_in", presets_built_in()));
 }
 
 void presets_get(struct http_request *req)
@@ -51,6 +60,7 @@ void presets_get(struct http_request *req)
     json_t *preset = preset_get(worker_of(req)->reader, req->params[0]);
     struct why why;
 
+    presets_show(req, json_in(&req->arena, json_pack("[O*]", preset)));
     if (preset)
         reply_json(req, 200, preset);
     else if (preset_find(req, req->params[0], ""))
@@ -64,21 +74,23 @@ void presets_put(struct http_request *req)
 {
     json_t *body = req->call->body;
     struct arena *a = &req->arena;
-    /* The list shares the URL with the body, so both get the tidied one. */
     json_t *remotes = json_in(a, json_pack("[{s:O*}]", "url", json_object_get(body, "url")));
+    const json_t *stored = json_in(a, json_pack("[o*]", preset_get(worker_of(req)->reader, req->params[0])));
     const struct format *format;
     struct why why = { "" };
     enum err e;
 
     if (!name_valid(req->params[0])) {
         reply_fail_text(req, ERR_BAD_REQUEST, "a preset name must not contain any of / \\ %% ? # :");
-    } else if ((e = api_format_of(a, body, &format, &why))) {
+    } else if ((e = api_format_of(a, body, &format, &why)) ||
+               (e = addresses_unmask(a, remotes, stored, &why))) {
         reply_fail(req, e, &why);
     } else if (remotes_understand(a, remotes, &why)) {
         reply_fail_input(req, "url",
                          "'url' must be a URL like https://host/path, without credentials or a query");
     } else {
         json_object_set_new(body, "format", json_string(format->name));
+        json_object_set(body, "url", json_object_get(json_array_get(remotes, 0), "url"));
         api_propose(req, "preset.put",
                     json_pack("{s:s, s:O, s:s}", "name", req->params[0], "preset", body, "by",
                               principal_of(req)->name),

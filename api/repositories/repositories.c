@@ -116,8 +116,7 @@ void repositories_get(struct http_request *req)
                                          "upload_to", "keep_deleted", "build_cache" };
     struct repository_row row;
     json_t *config, *repo, *brief;
-    bool sees_addresses =
-        may(req->principal, PERM_REPO_UPDATE) && may_read_object(req, "repository", req->params[0]);
+    bool sees_addresses = may_see_remote_addresses(req, req->params[0]);
 
     if (may_read_configuration(req->principal))
         principal_widen(req);

@@ -5,10 +5,13 @@
 #include <stdatomic.h>
 #include <string.h>
 
+#include "api/config/addresses.h"
 #include "api/internal.h"
 #include "pantera/auth/patterns.h"
+#include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url_mask.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/registry/document.h"
 
@@ -193,11 +196,11 @@ json_t *stand_in_repositories(struct http_request *req,
     return all;
 }
 
-const char *stand_in_remote(const struct http_request *req, const struct repo *repo)
+const char *stand_in_remote(struct http_request *req, const struct repo *repo)
 {
-    const json_t *remotes = repo->settings->remotes;
+    const char *url = json_string_at(json_array_get(repo->settings->remotes, 0), "url");
 
-    if (!may(req->principal, PERM_REPO_GET))
+    if (!url || !may(req->principal, PERM_REPO_GET))
         return NULL;
-    return json_string_value(json_object_get(json_array_get(remotes, 0), "url"));
+    return may_see_remote_addresses(req, repo->name) ? url : url_mask(&req->arena, url);
 }

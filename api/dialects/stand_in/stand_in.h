@@ -46,7 +46,7 @@ const char *stand_in_url(struct http_request *req);
 json_t *stand_in_repositories(struct http_request *req,
                               json_t *(*describe)(struct http_request *req, const struct repo *repo));
 /* The URL of a proxy's first remote. NULL also if the caller may not read configurations. */
-const char *stand_in_remote(const struct http_request *req, const struct repo *repo);
+const char *stand_in_remote(struct http_request *req, const struct repo *repo);
 /* Returns what follows `start` in `text`, or NULL if `text` begins differently. */
 const char *after_start(const char *text, const char *start);
 

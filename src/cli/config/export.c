@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/base/url_mask.h"
 #include "src/cli/config/config.h"
 
 struct exporter {
@@ -50,13 +51,20 @@ static json_t *reference_new(struct exporter *e, const char *key)
     return json_sprintf("${%s}", name);
 }
 
+/* A mask stays, because it stands for the stored address. */
+static bool is_referenced(struct exporter *e, const char *key, const char *text)
+{
+    return config_is_secret(e->object, key) ||
+           (config_is_secret_address(e->object, key) && !url_is_masked(e->run->arena, text));
+}
+
 /* Returns a new reference. */
 static json_t *value_export(struct exporter *e, const char *key, json_t *value)
 {
     json_t *item;
     size_t i;
 
-    if (json_is_string(value) && config_is_secret(e->object, key))
+    if (json_is_string(value) && is_referenced(e, key, json_string_value(value)))
         return reference_new(e, key);
     if (json_is_string(value))
         return json_string(text_replace(e->run->arena, json_string_value(value), "${", "$${"));

@@ -225,7 +225,7 @@ static void change_settle(struct config_run *run, struct config_item *o)
     }
     if (o->kind == CONFIG_SETTING)
         unset_settings_drop(run, o);
-    masked_member_compare(run, o, o->kind == CONFIG_WEBHOOK ? "url" : "remotes");
+    masked_member_compare(run, o, o->kind == CONFIG_REPOSITORY ? "remotes" : "url");
     config_differences(run, o);
 }
 

@@ -19,6 +19,11 @@ bool config_is_secret(const struct config_item *o, const char *key)
     return config_kinds[o->kind].has_secrets && secret_key(key);
 }
 
+bool config_is_secret_address(const struct config_item *o, const char *key)
+{
+    return o->kind == CONFIG_WEBHOOK && strcmp(key, "url") == 0;
+}
+
 bool config_has_reference(const char *text)
 {
     for (const char *at = text; at && (at = strstr(at, "${")); at++)

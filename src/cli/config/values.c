@@ -163,8 +163,8 @@ static json_t *scalar_read(struct config_run *run, struct config_item *o, struct
         o->has_unknown_value = true;
         return NULL;
     }
-    bool can_keep =
-        e == ERR_NOT_FOUND && is_secret && o->current && (at.current || config_kinds[o->kind].unseen_secret);
+    bool can_keep = e == ERR_NOT_FOUND && (is_secret || config_is_secret_address(o, at.key)) && o->current &&
+                    (at.current || config_kinds[o->kind].unseen_secret);
     if (can_keep && cli_option(run->cli, "keep-secrets"))
         return json_incref(at.current); /* its mask, or nothing */
     if (e != OK) {

@@ -24,12 +24,16 @@ from replicas import select
 from secret_urls import chart_offer, echo, tables_with
 from shipping import wait_shipped
 from slow_bucket import SlowBucket
+from stand_ins import BOTH
 from upstream import Upstream
 
 READ_ALL = {"adapter_basic_permissions": {"*": ["read"]}}
 STORED_FILE = re.compile(r"(^blobs|^backups/\w+)/\w\w/\w{32}$")
 MARK = "hush"  # Each secret that the test chooses starts with it.
 URL_SECRETS = IN_PATH, IN_HOOK, IN_LINKS = f"{MARK}0path0token", f"{MARK}0hook0token", f"{MARK}0link0token"
+FORWARDED = {"npm": ["-/v1/search?text=a"], "gem": ["api/v1/search.json?query=a"],
+             "go": ["sumdb/sum.golang.org/latest"]}
+DIALECT_LISTS = "/service/rest/v1/repositories", "/artifactory/api/repositories"
 MAINTENANCE_TOKEN, BOOTSTRAP_TOKEN = f"{MARK}0maintenance" * 3, f"{MARK}0bootstrap" * 6
 
 
@@ -51,7 +55,7 @@ class SecretKeeper:
             auth_require_tls=False,
             authenticator=lambda *_: AuthResult(success=self.mail_works, handled=False)))
         mail = self.mailbox.config | {"user": "registry", "password": f"{MARK}0mail"}
-        config = {"mail": mail, "log": {"level": "debug"}}
+        config = {"mail": mail, "log": {"level": "debug"}, **BOTH}
         self.cluster = Cluster(folder, with_key(self.bucket, "bucket"), config)
         stack.callback(self.cluster.stop)
         self.nodes = self.cluster.nodes
@@ -144,6 +148,10 @@ def use_every_format(k, reader, origin):
         for fault in k.up.status(200), echo(403), echo(400):
             k.up.every = fault
             kind.index(reader, f"failing-{kind}", package)
+        for path in FORWARDED.get(kind.name, []):
+            for status in 200, 404, 500:
+                k.up.every = echo(status, "text/html")
+                assert b"Cannot GET /***/" in reader.repo("GET", f"/failing-{kind}/{path}").body, path
         k.up.every = None
         if kind.name == "docker":  # Its paths cannot have a prefix.
             continue
@@ -277,6 +285,11 @@ def test_only_those_who_may_edit_a_url_can_read_it(keeper):
     subjects = "repository", "role", "user", "alias", "cooldown"
     viewer = keeper.user("viewer", READ_ALL | {f"api_{name}_permissions": ["read"] for name in subjects})
     keeper.assert_clean(read_everything(keeper, viewer))
+    for path in DIALECT_LISTS:
+        listed = viewer.get(path).body
+        assert b"/***" in listed
+        keeper.assert_clean({path: listed})
+    keeper.assert_clean(read_everything(keeper, keeper.user("checker", {"api_config_permissions": ["read"]})))
     responses = read_everything(keeper, keeper.admin)
     keeper.assert_clean(responses, allowed=URL_SECRETS)
     editable = {path: responses.pop(path) for path in list(responses)
@@ -288,7 +301,7 @@ def test_only_those_who_may_edit_a_url_can_read_it(keeper):
 def test_an_exported_configuration_applies_without_changes(keeper):
     cli = admin_cli(keeper.nodes[2])
     exported = cli("config", "export")
-    assert IN_PATH in exported
+    assert IN_PATH in exported and IN_HOOK not in exported
     keeper.assert_clean({"export": exported.encode()}, allowed=URL_SECRETS)
     Path(cli.home, "pantera.yaml").write_text(exported, encoding="utf-8")
     cli("config", "diff", "--file", "pantera.yaml", "--keep-secrets")

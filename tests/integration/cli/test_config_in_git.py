@@ -21,7 +21,8 @@ __all__ = ["between", "full", "new_site", "site"]
 
 
 def variables_of(text):
-    return dict.fromkeys(re.findall(r"(?<!\$)\$\{(\w+)\}", text), SECRET)
+    names = re.findall(r"(?<!\$)\$\{(\w+)\}", text)
+    return {name: "http://127.0.0.1:9/hook" if name.endswith("_URL") else SECRET for name in names}
 
 
 # --- export and schema ---

@@ -385,6 +385,7 @@ def test_exemptions_of_the_previous_release_are_read_but_not_changed(previous):
     site.admin.must("POST", "/waivers", {"advisory": "CVE-2026-1", "reason": "not reachable"})
     before, unmanaged = site.export(), site.config("unmanaged")
     assert len(before["exemptions"]) == 2
+    before["webhooks"]["chat"]["url"] = "${WEBHOOK_CHAT_URL}"
 
     use_command_line(site, binary())
     assert (site.export(), site.config("unmanaged")) == (before, unmanaged)
