@@ -37,6 +37,7 @@
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/downloads/record.h"
+#include "pantera/meta/repositories/dashboard.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/shipping.h"
 #include "pantera/sandbox.h"
@@ -301,12 +302,19 @@ static void certificate_metrics(const char *use, const char *file, int64_t expir
     metric_set(scrape, METRIC_CERTIFICATE_EXPIRES_SECONDS, expires_ms / 1000, LABELS(use, file));
 }
 
+static int64_t cleartext_seconds(struct meta_reader *r)
+{
+    int64_t stored = dashboard_cleartext_seconds(r), own = cleartext_last_seconds();
+
+    return own > stored ? own : stored;
+}
+
 static void metrics_collect(struct scrape *s, struct worker *w)
 {
     request_metrics(s);
     duration_metrics(s);
     tls_each_certificate(certificate_metrics, s);
-    metric_set(s, METRIC_CLEARTEXT_CREDENTIALS_SECONDS, (double)cleartext_last_seconds(), NULL);
+    metric_set(s, METRIC_CLEARTEXT_CREDENTIALS_SECONDS, cleartext_seconds(w->reader), NULL);
     cluster_metrics(s, w->cluster);
     metric_set(s, METRIC_CLUSTER_KEY_FILE_INCOMPLETE,
                (w->config->seal_key_file || w->config->key_secret_url) && !backup_key_is_kept(w), NULL);

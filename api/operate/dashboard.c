@@ -14,6 +14,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/http/cleartext.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/repositories/dashboard.h"
 #include "pantera/registry/usage.h"
@@ -171,6 +172,7 @@ static struct {
     unsigned count;
     bool dirty; /* `unsent` has changed since the last flush */
     uint64_t due_ms, idle_due_ms;
+    int64_t cleartext_seconds; /* as of the last flush */
 } node;
 
 struct flush {
@@ -248,15 +250,16 @@ static void flush(struct worker *w)
                                                  (json_int_t)t->requests, (json_int_t)t->errors,
                                                  (json_int_t)t->bytes_in, (json_int_t)t->bytes_out));
     }
+    node.cleartext_seconds = cleartext_last_seconds();
     f->last = node.count ? node.unsent[node.count - 1].minute : 0;
     f->proposal = (struct proposal){
         .op = "dashboard.flush",
         .home = &w->loop,
         .on_done = flushed,
-        .args =
-            json_pack("{s:i, s:s, s:o, s:o, s:o*, s:o, s:o}", "node", cluster_node_id(w->cluster), "start",
-                      node.start, "minutes", minutes, "repositories", usage_take(w->reader), "disk",
-                      disk_json(), "callers", callers_take(w), "rejected_tokens", token_rejections_take()),
+        .args = json_pack("{s:i, s:s, s:o, s:o, s:o*, s:o, s:o, s:I}", "node", cluster_node_id(w->cluster),
+                          "start", node.start, "minutes", minutes, "repositories", usage_take(w->reader),
+                          "disk", disk_json(), "callers", callers_take(w), "rejected_tokens",
+                          token_rejections_take(), "cleartext_seconds", (json_int_t)node.cleartext_seconds),
     };
     flushing = true;
     node.dirty = false;
@@ -267,7 +270,10 @@ void dashboard_tick(struct worker *w)
 {
     count_traffic();
     bool wanted = node.dirty || clock_mono_ms() >= node.idle_due_ms;
-    if (!wanted || flushing || clock_mono_ms() < node.due_ms || !cluster_current(w->cluster))
+    /* A single unencrypted password must not be forgotten if the node stops before the next interval. */
+    bool is_urgent = cleartext_last_seconds() - node.cleartext_seconds > IDLE_REPORT_MS / 1000;
+    bool is_due = is_urgent || (wanted && clock_mono_ms() >= node.due_ms);
+    if (!is_due || flushing || !cluster_current(w->cluster))
         return;
     if (!*node.start)
         random_uuid(node.start);

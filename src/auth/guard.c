@@ -14,6 +14,7 @@
 #include "pantera/base/ids.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/http/cleartext.h"
 #include "pantera/meta/accounts/erasure.h"
 #include "pantera/meta/accounts/token.h"
 #include "src/auth/oidc/oidc.h"
@@ -98,6 +99,12 @@ static void release(void *arg)
     credential_unref(arg);
 }
 
+/* Anonymous requests and those of auth_as have none. */
+static bool has_password_or_token(const struct principal *p)
+{
+    return !p->anonymous && (p->via != TOKEN_ACCESS || p->token_id);
+}
+
 void guard_finish(struct auth *a, struct http_request *req, enum permission need, enum err e,
                   const struct why *why, struct credential *c, auth_guard_cb *done, void *arg)
 {
@@ -106,6 +113,8 @@ void guard_finish(struct auth *a, struct http_request *req, enum permission need
     bool rescue = need == PERM_RESCUE && meta_reader_schema(a->o.reader) >= SCHEMA_FLOOR;
     if (need == PERM_RESCUE || need == PERM_MAINTAIN)
         need = PERM_ADMIN;
+    if (!e && has_password_or_token(&c->principal))
+        cleartext_note(req);
     /* Users with a second factor cannot use their password alone. Only auth_login passes
      * PERM_PUBLIC, and its caller checks the second factor. */
     if (!e && need != PERM_PUBLIC && c->principal.via == TOKEN_NONE && c->principal.second_factor) {

@@ -5,24 +5,26 @@
 #include <stdatomic.h>
 #include <time.h>
 
+#include "conn.h"
 #include "pantera/base/loopback.h"
-#include "pantera/http.h"
 
 static _Atomic int64_t last_seconds;
 
-/* A client of "localhost" with another address uses a tunnel or a container's published port. */
-static bool is_local(const struct http_request *req)
+static bool has_crossed_network_unencrypted(struct http_request *req)
 {
-    return authority_is_loopback(req->host) || authority_is_loopback(req->peer);
+    /* The peer may be a proxy that is not among the trusted ones. */
+    if (authority_is_loopback(req->peer))
+        return !req->is_forwarded && forwarded_claims_cleartext(req);
+    /* A client of "localhost" with another address uses a tunnel or a container's published port. */
+    return !authority_is_loopback(req->host);
 }
 
-/* A password in the body of a sign-in is followed by requests with the session's token. */
-void cleartext_note(const struct http_request *req)
+void cleartext_note(struct http_request *req)
 {
-    if (req->tls || !http_header(req, "authorization"))
+    if (req->tls)
         return;
     int64_t now = time(NULL);
-    if (cleartext_last_seconds() != now && !is_local(req))
+    if (cleartext_last_seconds() != now && has_crossed_network_unencrypted(req))
         atomic_store_explicit(&last_seconds, now, memory_order_relaxed);
 }
 

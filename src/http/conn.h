@@ -170,6 +170,9 @@ enum err head_accept(struct exchange *ex, const struct parser *p, const char **r
 bool authority_legal(const char *s, size_t size);
 /* --- forwarded.c: peer, host and tls of the client behind a trusted proxy --- */
 void forwarded_apply(struct http_request *req);
+/* True if the headers say that the last proxy's client is on another machine and has used plain HTTP. Anybody
+ * can forge that, so it is only good for a warning. */
+bool forwarded_claims_cleartext(struct http_request *req);
 bool forwarded_trusts(const struct sockaddr *peer);
 
 /* --- proxied.c: the PROXY protocol header before everything else --- */

@@ -6,7 +6,6 @@
 
 #include "conn.h"
 #include "pantera/base/clock.h"
-#include "pantera/http/cleartext.h"
 #include "pantera/http/record.h"
 
 /* "prefix-counter": unique in a process and, by the random prefix, across processes. */
@@ -60,7 +59,6 @@ void exchange_dispatch(struct exchange *ex)
     }
     if (!ex->conn->nameless)
         forwarded_apply(req);
-    cleartext_note(req);
     req->listener->on_request(req);
 }
 

@@ -11,6 +11,7 @@
 
 #include "conn.h"
 #include "pantera/base/address.h"
+#include "pantera/base/loopback.h"
 #include "pantera/base/text.h"
 
 enum { HOPS = 16, ADDRESS_TEXT = 64 };
@@ -219,4 +220,24 @@ void forwarded_apply(struct http_request *req)
         req->host = arena_strndup(&req->arena, host.at, host.size);
     req->is_forwarded = known || also || proto.size || host.size;
     prefix_apply(req, depth);
+}
+
+bool forwarded_claims_cleartext(struct http_request *req)
+{
+    struct list fors, protos, standard;
+    struct item node, proto;
+    struct address client;
+
+    list_read(req, "x-forwarded-for", &fors);
+    if (fors.count) {
+        list_read(req, "x-forwarded-proto", &protos);
+        node = item_of(&fors, 0);
+        proto = item_of(&protos, 0);
+    } else {
+        list_read(req, "forwarded", &standard);
+        node = parameter(item_of(&standard, 0), "for");
+        proto = parameter(item_of(&standard, 0), "proto");
+    }
+    return proto.size == 4 && strncasecmp(proto.at, "http", 4) == 0 && node_parse(node, &client) &&
+           !authority_is_loopback(address_text(&req->arena, &client));
 }

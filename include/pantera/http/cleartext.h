@@ -8,9 +8,9 @@
 
 struct http_request;
 
-/* Call it after the headers of trusted proxies have been applied. */
-void cleartext_note(const struct http_request *req);
-/* The Unix time of the last such request, or 0. */
+/* Call it for each request whose password or token is valid. */
+void cleartext_note(struct http_request *req);
+/* The Unix time of the last such request to this process, or 0. dashboard.flush stores it. */
 int64_t cleartext_last_seconds(void);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The check "encryption": whether passwords and tokens reach this node over a network without TLS. */
+/* The check "encryption": whether passwords and tokens reach any node over a network without TLS. */
 #include "pantera/base/clock.h"
 #include "src/cli/status/status.h"
 

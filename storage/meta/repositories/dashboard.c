@@ -78,7 +78,23 @@ void dashboard_requests(struct meta_reader *r, int64_t first_minute, int64_t wid
     sql_end(q);
 }
 
+int64_t dashboard_cleartext_seconds(struct meta_reader *r)
+{
+    return sql_number(r, "SELECT value FROM counter WHERE name = 'cleartext_seconds'");
+}
+
 /* --- dashboard.flush --- */
+
+static void cleartext_store(struct txn *t, int64_t seconds)
+{
+    int64_t now_seconds = txn_now(t) / 1000;
+
+    if (seconds > 0)
+        check(sql_run(t,
+                      "INSERT INTO counter (name, value) VALUES ('cleartext_seconds', min(?1, ?2)) "
+                      "ON CONFLICT DO UPDATE SET value = min(max(value, ?1), ?2)",
+                      seconds, now_seconds) == OK);
+}
 
 static bool minute_read(const json_t *row, int64_t now_minute, int64_t ret[5])
 {
@@ -114,6 +130,7 @@ enum err op_dashboard_flush(struct txn *t, const json_t *args, json_t **ret_resu
         t, "DELETE FROM request_minute WHERE minute = (SELECT minute FROM request_minute WHERE minute < ?)",
         "i", txn_settled(t) / 60000 - KEEP_MINUTES);
     usage_store(t, node, args);
+    cleartext_store(t, arg_int(args, "cleartext_seconds", 0));
     caller_loads_store(t, json_object_get(args, "callers"));
     rejected_tokens_store(t, json_object_get(args, "rejected_tokens"));
     return OK;

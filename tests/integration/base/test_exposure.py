@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A new node keeps passwords off the network and out of its log."""
+import json
 import stat
 import subprocess
 from pathlib import Path
@@ -8,7 +9,8 @@ import pytest
 
 from command_line import FAILED, OK, Cli, admin_cli
 from listeners import LOOPBACK, listening_addresses
-from pantera import PASSWORD, USER, Client, binary, certificates, free_port, wait_until
+from pantera import PASSWORD, USER, Client, binary, certificates, figure_of, free_port, wait_until
+from people import new_token
 from upstream import Upstream
 
 
@@ -77,6 +79,42 @@ def test_status_reports_credentials_that_crossed_a_network_unencrypted(make_node
     assert state_after(admin, For="::1") == "ok"
     assert state_after(admin, Host="localhost:8080") == "ok"  # a container's published port
     assert state_after(admin) == "warning"
+
+
+def encryption_state(node):
+    checks = admin_cli(node).json("status")["checks"]
+    return next(check["state"] for check in checks if check["name"] == "encryption")
+
+
+@pytest.mark.parametrize("way", ["untrusted proxy", "key in a header", "sign-in"])
+def test_status_reports_each_way_of_sending_credentials(make_node, way):
+    trusting = {"http_server": {"trusted_proxies": ["127.0.0.1"]}}
+    node = make_node(config=None if way == "untrusted proxy" else trusting)
+    admin = node.admin()
+    admin.must("PUT", "/repositories/nuget", {"repo": {"type": "nuget", "storage": "default"}})
+    token, _ = new_token(admin)
+
+    def send(scheme):
+        headers = {"X-Forwarded-For": "192.0.2.1", "X-Forwarded-Host": "registry.example",
+                   "X-Forwarded-Proto": scheme}
+        if way == "sign-in":
+            body = json.dumps({"name": USER, "pass": PASSWORD})
+            return Client(node).request(node.api_port, "POST", "/api/v1/auth/token", body,
+                                        headers | {"Content-Type": "application/json"})
+        key = {"Authorization": f"Bearer {token}"} if way == "untrusted proxy" else {"X-NuGet-ApiKey": token}
+        return Client(node).repo("GET", "/nuget/index.json", headers=headers | key)
+
+    assert send("https").status == 200 and encryption_state(node) == "ok"
+    assert send("http").status == 200 and encryption_state(node) == "warning"
+
+
+def test_unencrypted_credentials_are_reported_by_all_nodes_and_after_a_restart(make_cluster):
+    first, second, _ = make_cluster().nodes
+    second.admin().repo("GET", "/files/a", headers={"Forwarded": "for=192.0.2.1;proto=http"})
+    admin, metric = first.admin(), "pantera_cleartext_credentials_seconds"
+    wait_until("another node's warning", lambda: figure_of(admin, metric))
+    assert second.stop() == 0
+    assert figure_of(second.start().admin(), metric) > 0
 
 
 def test_only_a_person_is_asked_before_a_password_is_sent_unencrypted(make_node):

@@ -5,7 +5,8 @@
  *          repository_stats (stats_add in objects.h).
  * Ops:     dashboard.flush {node, start, minutes: [[minute, requests, errors, bytes_in, bytes_out],
  *            ...]}: stores the totals of each minute since that start of the node, so repeating it
- *            is safe. Deletes rows older than 8 days.
+ *            is safe. Deletes rows older than 8 days. The optional `cleartext_seconds` is the node's
+ *            cleartext_last_seconds (http/cleartext.h).
  * Threads: the reader's. */
 #ifndef PANTERA_META_DASHBOARD_H
 #define PANTERA_META_DASHBOARD_H
@@ -29,6 +30,8 @@ struct request_figures {
 /* Sums over all nodes in `count` buckets of `width` minutes from `first_minute`, written to ret. */
 void dashboard_requests(struct meta_reader *r, int64_t first_minute, int64_t width, unsigned count,
                         struct request_figures *ret);
+/* The latest `cleartext_seconds` of all nodes, or 0. */
+int64_t dashboard_cleartext_seconds(struct meta_reader *r);
 /* Tests check the query plans of these. */
 extern const char dashboard_repositories_sql[], dashboard_requests_sql[];
 
