@@ -64,7 +64,7 @@ static void proxy_load(struct registry *r, struct repo_entry *e)
     if (upstream_remotes(&e->arena, e->config, cluster_seal_key(cluster),
                          repository_aad(&e->arena, e->pub.id), &rules->remotes, &rules->remote_count, &why)) {
         log_error("registry", "cannot read the remotes of repository '%s': %s", e->pub.name, why.text);
-        rules->remote_count = 0;
+        rules->remote_count = 0; /* The proxy is down (flight_next). */
     }
     for (unsigned i = 0; i < rules->remote_count; i++) {
         rules->remotes[i].token_prefix = type_token_prefix(e->pub.type);

@@ -579,7 +579,8 @@ void source_ask_linked(struct source *s)
 
     for (unsigned i = 0; i < urls->count; i++)
         found = found || urls->list[i];
-    if (repo && found)
+    /* Without remotes, a missing link says nothing. The flight reports that outage. */
+    if (repo && (found || !urls->count))
         ask_document(s, repo);
     else if (repo && missing.err == ERR_NOT_FOUND)
         open_instead(s, repo, missing);

@@ -713,6 +713,10 @@ void flight_next(struct flight *f)
         flight_end(f, repo ? ERR_UNAVAILABLE : ERR_NOT_FOUND, &why);
         return;
     }
+    if (!rules->remote_count) {
+        flight_end_without_remotes(f);
+        return;
+    }
     while (f->remote < rules->remote_count && !url_at_remote(f))
         f->remote++;
     if (f->remote >= rules->remote_count || (f->facts.url && f->remote != index_remote(f, rules))) {

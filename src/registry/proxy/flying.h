@@ -284,6 +284,7 @@ void flight_asked(struct flight *f);      /* A request has been submitted. */
 void flight_heard(struct flight *f);      /* Bytes have arrived. */
 void flight_note_delay(struct flight *f); /* The request has ended. */
 void flight_silence_check(struct flight *f, uint64_t now_ms);
+void flight_end_without_remotes(struct flight *f);
 /* pending.c */
 /* False: `if_room` is set, and too many files or bytes are pending already. */
 bool pending_add(struct pending *p, int64_t size_bytes, bool if_room);

@@ -59,6 +59,21 @@ bool flight_meets_firewall(struct flight *f)
     return f->record.has_copy || remotes_answer_404(f->worker->reader, proxy->id, rules->remotes_hash);
 }
 
+/* --- lost remotes --- */
+
+/* Every proxy has a remote, but its URL or password may be sealed with a lost key. That is an outage: after
+ * a "not found", a group would serve another member's file under the same name. */
+void flight_end_without_remotes(struct flight *f)
+{
+    const struct why why = {
+        "the proxy's remotes cannot be decrypted; enter their URLs and credentials again"
+    };
+
+    f->remote_url = "";
+    remote_failure_note(f, FAILURE_OTHER, why.text);
+    flight_end(f, ERR_UPSTREAM, &why);
+}
+
 /* --- silence --- */
 
 static bool has_fallback(const struct flight *f)
