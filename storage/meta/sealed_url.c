@@ -22,13 +22,21 @@
 /* A cluster never drops a key, so this list only grows, and readers need no lock. */
 static const struct seal_key *_Atomic known_keys;
 
+static bool key_is_known(const struct seal_key *key)
+{
+    for (const struct seal_key *known = known_keys; known; known = known->next)
+        if (strcmp(known->id, key->id) == 0 && equal_constant_time(known->key, key->key, sizeof key->key))
+            return true;
+    return false;
+}
+
 void url_keys_add(const struct seal_key *keys)
 {
     static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
     pthread_mutex_lock(&lock);
     for (const struct seal_key *key = keys; key; key = key->next) {
-        if (seal_key_find(known_keys, key->id, strlen(key->id)))
+        if (key_is_known(key))
             continue;
         struct seal_key *copy = malloc(sizeof *copy);
         check(copy != NULL);
@@ -58,10 +66,14 @@ static const char *try_unseal(struct arena *a, const char *stored)
     size_t length = mask_length(stored), size;
     void *url;
 
-    if (!length ||
-        unseal(a, known_keys, arena_strndup(a, stored, length), stored + length + 1, &url, &size, NULL) != OK)
+    if (!length)
         return NULL;
-    return url;
+    const char *mask = arena_strndup(a, stored, length);
+    /* A restore with a damaged key file adds a wrong key under a right id, so one failure is not final. */
+    for (const struct seal_key *keys = known_keys; keys; keys = keys->next)
+        if (unseal(a, keys, mask, stored + length + 1, &url, &size, NULL) == OK)
+            return url;
+    return NULL;
 }
 
 static const char *url_unseal(struct arena *a, const char *stored)
@@ -222,6 +234,14 @@ static const char *function_url_unseal(struct txn *t, const char *stored)
     return url_unseal(txn_arena(t), stored);
 }
 
+/* Different URLs can have the same mask, so one that no key opens keeps its stored text. */
+static const char *function_url_comparable(struct txn *t, const char *stored)
+{
+    const char *url = try_unseal(txn_arena(t), stored);
+
+    return url ? url : stored;
+}
+
 /* Also seals again what an earlier key has sealed. */
 static const char *function_url_seal(struct txn *t, const char *stored)
 {
@@ -273,6 +293,11 @@ static void sql_url_unseal(sqlite3_context *context, int count, sqlite3_value **
     function_call(context, arguments[0], function_url_unseal);
 }
 
+static void sql_url_comparable(sqlite3_context *context, int count, sqlite3_value **arguments)
+{
+    function_call(context, arguments[0], function_url_comparable);
+}
+
 static void sql_config_seal(sqlite3_context *context, int count, sqlite3_value **arguments)
 {
     function_call(context, arguments[0], function_config_seal);
@@ -291,6 +316,7 @@ void url_functions_register(struct connection *c)
     } functions[] = {
         { "url_seal", sql_url_seal },
         { "url_unseal", sql_url_unseal },
+        { "url_comparable", sql_url_comparable },
         { "config_seal", sql_config_seal },
         { "config_unseal", sql_config_unseal },
     };

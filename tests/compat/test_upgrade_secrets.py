@@ -85,13 +85,18 @@ def test_a_restore_keeps_the_addresses_and_the_urls(make_node, tmp_path):
         chart_offer(up, TOKEN)
         old, restored, again, keyless = new_site("0.8.0"), new_site(), new_site(), new_site()
         configure(old.admin, up, "before")
-        old.back_up()
+        first_backup = old.back_up()
         assert listening_addresses(restored.node) <= LOOPBACK
         restored.restore(old)
         assert listening_addresses(restored.node) == listening_addresses(old.node)
         wait_until("the rewrites", lambda: tables_with(restored.node, TOKEN) == {"audit"})
 
         backup = restored.back_up()
+        earlier = new_site()
+        earlier.restore(restored, first_backup)
+        assert "'before'" not in earlier.report, earlier.report
+        assert earlier.admin.must("GET", "/webhooks/before")["enabled"]
+
         again.restore(restored, backup)
         assert listening_addresses(again.node) == listening_addresses(old.node)
         assert_readable(again.admin, up, "before")

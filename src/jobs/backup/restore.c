@@ -17,8 +17,12 @@
 #include "pantera/base/text.h"
 #include "pantera/cluster/key.h"
 #include "pantera/meta/backup.h"
+#include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/repository.h"
+#include "pantera/meta/sealed_url.h"
 #include "pantera/registry.h"
 #include "pantera/registry/shipping.h"
+#include "pantera/upstream.h"
 #include "src/jobs/backup/continuous/rewind.h"
 #include "src/jobs/backup/equal_copies.h"
 #include "src/jobs/backup/object_sources.h"
@@ -195,6 +199,23 @@ static enum err prepare(struct restore *r, json_t *storages, struct why *why)
 
     free(progress);
     return e;
+}
+
+static void lost_remotes_warn(const char *name, const char *type, void *restore)
+{
+    struct restore *r = restore;
+    struct arena *a = &r->job->arena;
+    struct repository_row row;
+    struct upstream_remote *remotes;
+    unsigned count;
+    struct why why;
+
+    if (!type_is_proxy(type) || repository_get(r->metadata, a, name, &row) != OK)
+        return;
+    const json_t *config = json_in(a, json_loads(row.config, 0, NULL));
+    if (upstream_remotes(a, config, r->keys, repository_aad(a, row.id), &remotes, &count, &why) != OK)
+        job_warn(r->job, "the proxy '%s' is down until you enter its remotes' URLs and credentials again",
+                 name);
 }
 
 /* --- the objects --- */
@@ -414,6 +435,8 @@ static enum err restore_storages(struct restore *r, struct why *why)
         e = log_outage_report(&r->map, r->source, r->rewind.log_cluster, r->rewind.log_end_ms, why);
     if (e == OK && r->rewind.log_cluster && !r->is_dry_run)
         continuous_backup_warn(r);
+    if (e == OK && r->without_secrets)
+        repository_each(r->metadata, NULL, NULL, lost_remotes_warn, r);
     meta_reader_close(r->metadata);
     return e;
 }
@@ -463,6 +486,8 @@ static enum err restore(struct restore *r, struct why *why)
     e = e ? e : choose(r, why);
     if (e == OK && !r->keep_storages && !r->is_preview)
         e = copying_check(r, why);
+    if (e == OK)
+        url_keys_add(r->keys); /* The comparison with later states reads their URLs. */
     e = e ? e : rewind_build(&r->rewind, r->path, why);
     if (e)
         return e;
