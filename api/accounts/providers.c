@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/auth/access.h"
+#include "pantera/meta/accounts/name_uses.h"
 #include "pantera/meta/accounts/link_state.h"
 #include "pantera/base/clock.h"
 #include "api/accounts/scim_problems.h"
@@ -139,7 +141,9 @@ enum err provider_config_covered(struct http_request *req, const char *type, con
         json_array_append_new(roles, json_string(of_all));
     e = roles_covered(req, roles, why);
     json_decref(roles);
-    return e;
+    return e ? e
+             : dormant_grants_covered(worker_of(req)->reader, &req->arena, req->principal, HOLDER_PROVIDER,
+                                      type, why);
 }
 
 /* req->context: the provider's type. */

@@ -6,6 +6,7 @@
 
 #include "api/advice.h"
 #include "api/internal.h"
+#include "pantera/auth/access.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/accounts/role.h"
@@ -99,7 +100,7 @@ void roles_put(struct http_request *req)
         e = grants_cover(req->principal, text_of(req, permissions), &why);
     /* The caller may not change a role that grants more than the caller has, not even to reduce it. */
     if (!e && role_get(worker_of(req)->reader, &req->arena, name, &old, NULL) == OK)
-        e = grants_cover(req->principal, old.permissions, &why);
+        e = role_grants_covered(worker_of(req)->reader, &req->arena, req->principal, &old, &why);
     if (!e)
         e = enabled_read(req, name, &enabled, &why);
     if (e) {
@@ -122,7 +123,7 @@ static bool power_over(struct http_request *req, const char *name)
     struct role role;
     struct why why = { "" };
     if (role_get(worker_of(req)->reader, &req->arena, name, &role, NULL) ||
-        !grants_cover(req->principal, role.permissions, &why))
+        !role_grants_covered(worker_of(req)->reader, &req->arena, req->principal, &role, &why))
         return true;
     reply_refuse(req, ERR_FORBIDDEN, &why);
     return false;

@@ -7,6 +7,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/typed.h"
 #include "pantera/meta/accounts/token.h"
+#include "pantera/meta/accounts/token_limit.h"
 
 #define DAY (24LL * 3600 * 1000)
 enum { OVERLAP_MAX_DAYS = 30 };
@@ -50,6 +51,8 @@ static enum err replaced_read(struct http_request *req, const json_t *body, cons
             "not record token scopes; create a new token and revoke the old one");
     asked->label = old.label;
     asked->scope = *use.scope ? use.scope : NULL;
+    if (strstr(use.scope, "artifacts:")) /* Today's names cannot express a deleted repository. */
+        asked->scope = token_pinned_scope(r, &req->arena, user, old.id);
     asked->days = old.expires_ms ? (old.expires_ms - old.created_ms + DAY / 2) / DAY : DAYS_FOR_EVER;
     asked->days = asked->days ? asked->days : 1;
     return typed_duration_check("overlap", overlap ? json_string_value(overlap) : "24h", 0,

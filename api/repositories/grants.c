@@ -16,9 +16,13 @@ static const struct use_kind {
     const char *key, *noun;
     enum permission to_list;
 } use_kinds[] = {
-    { "roles", "role", PERM_ROLE_READ },       { "trust_rules", "trust rule", PERM_ADMIN },
-    { "components", "component", PERM_ADMIN }, { "members", "project member", PERM_USER_READ },
-    { "tokens", "token", PERM_USER_READ },     { 0 },
+    { "roles", "role", PERM_ROLE_READ },
+    { "trust_rules", "trust rule", PERM_ADMIN },
+    { "components", "component", PERM_ADMIN },
+    { "providers", "sign-in provider", PERM_ADMIN },
+    { "members", "project member", PERM_USER_READ },
+    { "tokens", "token", PERM_USER_READ },
+    { 0 },
 };
 
 json_t *uses_hide(const struct http_request *req, json_t *uses)
@@ -79,8 +83,8 @@ void advise_earlier_grants(struct http_request *req, const char *name)
     const char *dormant = dormant_text(req, name);
     if (dormant)
         reply_warn(req,
-                   "the grants of the deleted repository '%s' do not apply to this one. To revive them, an "
-                   "administrator can run `pantera repo edit %s --revive-grants`. They belong to %s",
+                   "the grants of the deleted repository '%s' do not apply to this one. To revive them, run "
+                   "`pantera repo edit %s --revive-grants`. They belong to %s",
                    name, name, dormant);
     /* These can be left over from an earlier release. A configuration file means what it says. */
     if (http_header(req, "pantera-source") || !name_was_given_up(r, name, NULL))
@@ -91,18 +95,24 @@ void advise_earlier_grants(struct http_request *req, const char *name)
                    name, active);
 }
 
-/* The creator of an empty repository gains nothing over the one who could write to the deleted one. An
- * existing repository can be another team's. */
+int64_t revivable_id(struct http_request *req, const char *name)
+{
+    return dormant_namesake(worker_of(req)->reader, &req->arena, name, clock_wall_ms());
+}
+
+/* The creator of an empty repository gains nothing over the one who could write to the deleted one. A
+ * repository that somebody else has created can be another team's. */
 enum err revival_check(struct http_request *req, const char *name, struct why *why)
 {
     struct meta_reader *r = worker_of(req)->reader;
-    int64_t deleted_id = deleted_namesake(r, name);
+    int64_t deleted_id = revivable_id(req, name);
 
     if (!deleted_id || may_everything(req->principal))
         return OK;
-    if (repository_exists(req, name))
+    if (repository_exists(req, name) && !name_was_created_by(r, name, principal_of(req)->name))
         return fail(why, ERR_FORBIDDEN,
-                    "permission denied: only an administrator can revive grants for an existing repository");
+                    "permission denied: only its creator or an administrator can revive grants for an "
+                    "existing repository");
     const struct principal *before = principal_for_deleted(r, &req->arena, req->principal, deleted_id, name);
     if (!may_repo(before, name, REPO_READ) || !may_repo(before, name, REPO_WRITE))
         return fail(
@@ -113,15 +123,30 @@ enum err revival_check(struct http_request *req, const char *name, struct why *w
     return OK;
 }
 
+bool source_revives(struct http_request *req, const char *name)
+{
+    const char *source = json_string_at(req->call->object, "source");
+
+    return source && !repository_exists(req, name) &&
+           deleted_was_managed_by(worker_of(req)->reader, revivable_id(req, name), source) &&
+           revival_check(req, name, NULL) == OK;
+}
+
 void revival_add(struct http_request *req, json_t *put_args)
 {
     const char *name = json_get_text(put_args, "name"), *dormant = dormant_text(req, name);
-    int64_t deleted_id = deleted_namesake(worker_of(req)->reader, name);
+    int64_t deleted_id = revivable_id(req, name);
+    struct repository_row row;
 
-    if (!deleted_id)
+    if (!deleted_id) {
+        reply_warn(req, "nothing was revived, because no deleted repository named '%s' has dormant grants",
+                   name);
         return;
+    }
     json_object_set_new(put_args, "revives", json_integer(deleted_id));
-    if (!may_everything(req->principal)) /* Somebody else may create it first. */
+    if (repository_get(worker_of(req)->reader, &req->arena, name, &row) == OK)
+        json_object_set_new(put_args, "revives_into", json_integer(row.id));
+    else /* Somebody else may create it first. */
         json_object_set_new(put_args, "expect", json_string("create"));
     if (dormant)
         reply_warn(req, "this revives the access to '%s' of %s", name, dormant);

@@ -12,6 +12,10 @@ const char *uses_text(struct http_request *req, json_t *uses);
 
 /* Warns of the grants that an earlier repository with this name has left, if `name` does not exist yet. */
 void advise_earlier_grants(struct http_request *req, const char *name);
+/* The deleted repository whose grants `name` can get, or 0. */
+int64_t revivable_id(struct http_request *req, const char *name);
+/* True if a configuration source creates a name again that it had managed, and the caller may revive. */
+bool source_revives(struct http_request *req, const char *name);
 /* FORBIDDEN: the caller may not give the repository `name` the dormant grants of its deleted namesake. */
 enum err revival_check(struct http_request *req, const char *name, struct why *why);
 /* After that check, makes the arguments of repo.put revive them, and says which ones they are. */

@@ -14,7 +14,6 @@
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/format/clients.h"
-#include "pantera/meta/accounts/name_uses.h"
 #include "pantera/meta/repositories/preset.h"
 #include "pantera/sign/distributions.h"
 #include "pantera/worker/address.h"
@@ -67,7 +66,7 @@ static enum err names_check(struct http_request *req, const struct quickstart *q
         enum err e = repo_name_check(names[i], why);
         if (e)
             return e;
-        bool revives = q->revives_grants && deleted_namesake(worker_of(req)->reader, names[i]);
+        bool revives = q->revives_grants && revivable_id(req, names[i]);
         if (revives && revival_check(req, names[i], why) != OK)
             return ERR_FORBIDDEN;
         if (!revives && !may_repo(req->principal, names[i], REPO_READ))
@@ -180,9 +179,9 @@ static void create(struct http_request *req)
     if (q->trusts_http)
         json_object_set_new(proxy, "trust_http", json_true());
     api_propose(req, "repo.quickstart",
-                json_pack("{s:s, s:b, s:[o, o, o]}", "name", q->group, "by_administrator",
-                          may_everything(req->principal), "puts", put_args(req, q->hosted, "", hosted),
-                          put_args(req, q->proxy, "-proxy", proxy), put_args(req, q->group, "-group", group)),
+                json_pack("{s:s, s:[o, o, o]}", "name", q->group, "puts",
+                          put_args(req, q->hosted, "", hosted), put_args(req, q->proxy, "-proxy", proxy),
+                          put_args(req, q->group, "-group", group)),
                 on_created);
 }
 

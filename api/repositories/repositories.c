@@ -274,7 +274,7 @@ static void put_body(struct http_request *req, json_t *body)
         e = type_change_check(req, type, &why);
     if (e && is_emptied_group(req, body))
         e = OK;
-    bool revives = json_flag_at(req->call->query, "revive_grants");
+    bool revives = json_flag_at(req->call->query, "revive_grants") || source_revives(req, req->params[0]);
     if (e == OK && revives)
         e = revival_check(req, req->params[0], &why);
     if (e) {
@@ -352,6 +352,14 @@ static void merge_patch(json_t *target, json_t *patch)
     }
 }
 
+/* Its creator may be unable to see a repository until the grants are revived. */
+static bool repository_to_revive(struct http_request *req, const char *name, struct repository_row *ret)
+{
+    return json_flag_at(req->call->query, "revive_grants") && revivable_id(req, name) &&
+           revival_check(req, name, NULL) == OK &&
+           repository_get(worker_of(req)->reader, &req->arena, name, ret) == OK;
+}
+
 /* The secrets are masked, so that the operation keeps them by its usual rule. */
 void repositories_patch(struct http_request *req)
 {
@@ -359,7 +367,7 @@ void repositories_patch(struct http_request *req)
     struct put *put = arena_alloc(a, sizeof *put);
     struct repository_row row;
 
-    if (!api_repository(req, req->params[0], &row))
+    if (!repository_to_revive(req, req->params[0], &row) && !api_repository(req, req->params[0], &row))
         return;
     json_t *config = json_in(a, json_loads(row.config, 0, NULL));
     secrets_mask(a, cluster_seal_key(worker_of(req)->cluster), repository_aad(a, row.id), config);
@@ -440,6 +448,7 @@ void repositories_move_preview(struct http_request *req)
     if (may(req->principal, PERM_USER_READ))
         json_array_foreach (json_object_get(uses, "roles"), i, role)
             role_users_add(req, role, json_get_text(role, "name"));
+    json_object_set_new(uses, "grants_follow", json_boolean(grants_follow_renames(worker_of(req)->reader)));
     reply_json(req, 200, json_incref(uses_hide(req, uses)));
 }
 

@@ -7,15 +7,18 @@
  *   another account     needs a permission, and every right that the account has or gets
  *
  * A *proof* is how the caller has signed in, and enum proof goes from weak to strong. A role or an account
- * is *covered* if the caller has all of its permissions. Each operation has a row in `rules`, whose
- * *judge* applies the row and any conditions of that operation. */
+ * is *covered* if the caller has all of its permissions, including the dormant ones, which an undo
+ * revives. Each operation has a row in `rules`, whose *judge* applies the row and any conditions of that
+ * operation. */
 #include <string.h>
 
+#include "pantera/auth/access.h"
 #include "pantera/auth/account.h"
 #include "pantera/auth/component.h"
 #include "pantera/auth/sso.h"
 #include "pantera/base/json.h"
 #include "pantera/http/call.h"
+#include "pantera/meta/accounts/name_uses.h"
 #include "pantera/meta/accounts/project.h"
 #include "pantera/meta/accounts/provider.h"
 #include "pantera/meta/accounts/scim.h"
@@ -69,7 +72,7 @@ static enum err role_covered(struct http_request *req, const char *name, struct 
 {
     struct role role;
     enum err e = role_get(worker_of(req)->reader, &req->arena, name, &role, NULL);
-    if (e || (e = grants_cover(req->principal, role.permissions, why)))
+    if (e || (e = role_grants_covered(worker_of(req)->reader, &req->arena, req->principal, &role, why)))
         return e;
     return level_covered(req, name)
                ? OK
@@ -101,6 +104,11 @@ static const char *provider_role(const struct change *c, const char *provider)
     return arena_printf(&c->req->arena, "default/%s", provider);
 }
 
+static enum err dormant_covered(const struct change *c, const char *kind, const char *holder, struct why *why)
+{
+    return dormant_grants_covered(c->reader, &c->req->arena, c->caller, kind, holder, why);
+}
+
 static enum err user_covered(const struct change *c, struct why *why)
 {
     struct user user;
@@ -114,7 +122,7 @@ static enum err user_covered(const struct change *c, struct why *why)
     for (unsigned i = 0; i <= count; i++)
         if (role_exceeds(c, i < count ? roles[i] : provider_role(c, user.provider)))
             return fail(why, ERR_FORBIDDEN, "'%.100s' has permissions that you don't have", c->user);
-    return OK;
+    return dormant_covered(c, HOLDER_MEMBER, c->user, why);
 }
 
 /* --- the judges of the table --- */
@@ -206,7 +214,7 @@ static enum err judge_link(const struct change *c, const struct rule *r, struct 
                         "the provider '%.60s' can assign the role '%.100s', which has permissions that you "
                         "don't have",
                         type, json_string_value(role));
-    return OK;
+    return dormant_covered(c, HOLDER_PROVIDER, type, why);
 }
 
 /* Such a token outlives the person who makes it, so an API token can't. */
@@ -242,7 +250,8 @@ static enum err judge_token(const struct change *c, const struct rule *r, struct
     const char *name = c->user + strlen(COMPONENT_OWNER);
     const json_t *component = json_object_get(setting_now(c->reader, COMPONENTS_SETTING), name);
     enum err e = permitted(c, PERM_ADMIN, why);
-    return e ? e : component_covered(c->caller, name, component, why);
+    e = e ? e : component_covered(c->caller, name, component, why);
+    return e ? e : dormant_covered(c, HOLDER_COMPONENT, name, why);
 }
 
 static const struct rule rules[] = {

@@ -32,6 +32,11 @@ static const char *component_text(struct arena *a, const json_t *component)
     return arena_printf(a, "the component '%s'", json_get_text(component, "name"));
 }
 
+static const char *provider_text(struct arena *a, const json_t *provider)
+{
+    return arena_printf(a, "the sign-in provider '%s'", json_get_text(provider, "name"));
+}
+
 static const char *member_text(struct arena *a, const json_t *member)
 {
     return arena_printf(a, "the project member '%s'", json_get_text(member, "name"));
@@ -52,6 +57,7 @@ static const struct kind {
     { "roles", "roles", role_text },
     { "trust_rules", "trust rules", trust_rule_text },
     { "components", "components", component_text },
+    { "providers", "sign-in providers", provider_text },
     { "members", "project members", member_text },
     { "tokens", "tokens", token_text },
 };
@@ -85,7 +91,12 @@ int cli_repo_rename(struct cli *cli, int argc, char **argv)
     cli->result = json_in(a, cli_send(cli, &get));
     const char *holders = holders_text(a, cli->result);
 
-    if (*holders)
+    if (*holders && json_is_false(json_object_get(cli->result, "grants_follow")))
+        cli_say("until the upgrade is finalized, grants keep the old name. Except for project members, these "
+                "lose "
+                "their access to '%s':%s",
+                argv[0], holders);
+    else if (*holders)
         cli_say("these keep their access to '%s', but their clients will need its new URL:%s", argv[0],
                 holders);
     if (cli_option(cli, "dry-run") || get.status == 0)

@@ -170,18 +170,24 @@ int cli_provider_add(struct cli *cli, int argc, char **argv)
 /* The API replaces the whole configuration, and keeps a secret that it gets back masked. */
 int cli_provider_set(struct cli *cli, int argc, char **argv)
 {
-    json_t *config = cli_values_read(cli, argc - 1, argv + 1), *provider;
-    int code = CLI_USAGE;
-    size_t i;
-    json_t *all = config ? json_in(&cli->arena, cli_must(cli, "GET", "/auth-providers", NULL, &code)) : NULL;
-    json_array_foreach (json_object_get(all, "providers"), i, provider)
-        if (json_integer_value(json_object_get(provider, "id")) == strtoll(argv[0], NULL, 10)) {
-            json_object_update_recursive(json_object_get(provider, "config"), config);
-            config = json_object_get(provider, "config");
-        }
-    return code
-               ? code
-               : cli_do(cli, "PUT", cli_path(cli, "auth-providers", argv[0], "/config"), json_incref(config));
+    struct arena *a = &cli->arena;
+    json_t *changes = cli_values_read(cli, argc - 1, argv + 1);
+
+    if (!changes)
+        return CLI_USAGE;
+    struct cli_request get = { .method = "GET",
+                               .path = cli_path(cli, "auth-providers", argv[0], ""),
+                               .precedes_change = true };
+    json_t *provider = json_in(a, cli_send(cli, &get)), *config = json_object_get(provider, "config");
+    int code = cli_report(cli, &get, provider);
+    if (code != CLI_OK)
+        return code;
+    json_object_update_recursive(config, changes);
+    struct cli_request put = { .method = "PUT",
+                               .path = cli_path(cli, "auth-providers", argv[0], "/config"),
+                               .text = json_text(a, json_incref(config)) };
+    put.headers[0] = get.etag ? arena_printf(a, "If-Match: %s", get.etag) : NULL;
+    return cli_transfer(cli, put);
 }
 
 /* The stored configuration of that type with `changes`, or only these if there is no such provider. */

@@ -235,7 +235,8 @@ static bool actions_edit(json_t *actions, const json_t *changed, bool is_added, 
         if (!is_added && json_array_remove(actions, at) != 0) {
             cli_say(
                 "the role has no entry %s=%s, so nothing was changed. `pantera role show` lists its entries; "
-                "to narrow one with a wildcard, revoke it and grant what should stay",
+                "to narrow one with a wildcard, revoke it and grant what should stay. To revoke the "
+                "dormant grants of deleted repositories, replace the role with `pantera role put`",
                 what, json_string_value(action));
             return false;
         }

@@ -34,6 +34,7 @@ def test_access_from_the_previous_release_attaches_at_the_upgrade(make_node):
     replace(node, TODAY)
     admin, ann, bob, limited = node.admin(), ann.at(node), bob.at(node), Client(node, token=token)
     assert [publish(bob, "team/first", "1.1.0"), publish(ann, "team/first", "1.1.0")] == [403, 201]
+    assert not admin.must("GET", "/repositories/libs/move")["grants_follow"]
     (warning,) = admin.must("PUT", "/repositories/libs/move", {"new_name": "held"})["warnings"]
     assert "grants keep the old name 'libs'" in warning and "the role 'team'" in warning
     admin.must("PUT", "/repositories/held/move", {"new_name": "libs"})
@@ -47,6 +48,7 @@ def test_access_from_the_previous_release_attaches_at_the_upgrade(make_node):
     admin.must("POST", "/cluster/upgrade/finalize")
     wait_state(admin, "done")
     admin.must("POST", f"/deletions/{deletion}/undo", {})
+    assert admin.must("GET", "/repositories/libs/move")["grants_follow"]
     admin.must("PUT", "/repositories/libs/move", {"new_name": "libraries"})
     admin.put_repo("libs")
     admin.put("/libs/file", b"secret")

@@ -156,6 +156,18 @@ static void project_saved(struct http_request *req, json_t *result)
         reply_done(req, 200, described(&row));
 }
 
+/* Only its members can see a project. Administrators count as members of all projects. */
+static void project_created(struct http_request *req, json_t *result)
+{
+    if (may_everything(req->principal))
+        project_saved(req, result);
+    else
+        api_propose(req, "project.member",
+                    json_pack("{s:s, s:s, s:s}", "project", (const char *)req->context, "user",
+                              principal_of(req)->name, "role", project_levels[PROJECT_ADMIN]),
+                    project_saved);
+}
+
 static void create(struct http_request *req, json_t *body)
 {
     bool bad = false;
@@ -166,7 +178,7 @@ static void create(struct http_request *req, json_t *body)
                               : project_read(body, repo, &why);
     req->context = (void *)(uintptr_t)name;
     if (!e) {
-        denia_repo_put(req, name, repo, "create", NULL, project_saved);
+        denia_repo_put(req, name, repo, "create", NULL, project_created);
         return;
     }
     json_decref(repo);

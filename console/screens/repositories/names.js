@@ -26,6 +26,7 @@ const LINES = {
   roles: roleLine,
   trust_rules: ({name}) => t('rename.trust rule', {name}),
   components: ({name}) => t('rename.component', {name}),
+  providers: ({name}) => t('rename.provider', {name}),
   members: ({name}) => t('rename.member', {name}),
   tokens: ({label, id, user}) => t('rename.token', {name: label || id, user}),
 };
@@ -40,9 +41,11 @@ export const holderLines = (grants) => Object.entries(LINES).flatMap(([kind, lin
 /** @type {(name: string, reader: Reader) => Promise<void>} */
 export async function renameDialog(name, reader) {
   const path = `${repositoryApi(name)}/move`;
-  const lines = holderLines(await get(path));
+  const grants = await get(path);
+  const lines = holderLines(grants);
+  const effect = grants.grants_follow ? t('rename.warning') : t('rename.held');
   const warning = notice(
-      'info', h('p', null, t('rename.warning')), h('ul', null, lines.map((line) => h('li', null, line))));
+      'info', h('p', null, effect), h('ul', null, lines.map((line) => h('li', null, line))));
   formDialog(
       {
         title: t('rename'),

@@ -17,6 +17,12 @@ struct principal;
 const struct principal *principal_for_deleted(struct meta_reader *r, struct arena *a,
                                               const struct principal *p, int64_t deleted_id,
                                               const char *name);
+/* FORBIDDEN: the holder (name_uses.h) has a dormant grant that the principal would lack after a revival. */
+enum err dormant_grants_covered(struct meta_reader *r, struct arena *a, const struct principal *p,
+                                const char *kind, const char *holder, struct why *why);
+/* FORBIDDEN: the role has an active or a dormant grant that the principal lacks. */
+enum err role_grants_covered(struct meta_reader *r, struct arena *a, const struct principal *p,
+                             const struct role *role, struct why *why);
 /* The function for meta_set_may_delete. */
 bool roles_may_delete(const char *const *roles, unsigned role_count, const char *scope, const char *repo,
                       const char *package);

@@ -6,6 +6,7 @@
 
 #include "pantera/auth/patterns.h"
 #include "pantera/meta/accounts/name_uses.h"
+#include "pantera/meta/accounts/project.h"
 #include "src/auth/internal.h"
 
 json_t *role_actions(const struct role *role, const char *repo)
@@ -64,6 +65,43 @@ const struct principal *principal_for_deleted(struct meta_reader *r, struct aren
     struct principal *copy = arena_memdup(a, p, sizeof *p);
     copy->grants = grants;
     return copy;
+}
+
+static bool dormant_grant_covered(struct meta_reader *r, struct arena *a, const struct principal *p,
+                                  const char *kind, const char *holder, const struct dormant_grant *grant)
+{
+    const struct principal *revived = principal_for_deleted(r, a, p, grant->repo_id, grant->repo);
+
+    if (strcmp(kind, HOLDER_ROLE) == 0)
+        return grants_cover(revived, role_permissions_revived(r, a, holder, grant->repo_id, grant->repo),
+                            NULL) == OK;
+    if (strcmp(kind, HOLDER_COMPONENT) == 0)
+        return may_repo(revived, grant->repo, REPO_READ);
+    int64_t level =
+        strcmp(kind, HOLDER_MEMBER) == 0 ? dormant_level(r, grant->repo_id, holder) : PROJECT_ADMIN;
+    if (level == PROJECT_VIEWER && grants_cover(p, "{\"*\": [\"read\"]}", NULL) == OK)
+        return true;
+    return dormant_level(r, grant->repo_id, p->name) >= level;
+}
+
+enum err dormant_grants_covered(struct meta_reader *r, struct arena *a, const struct principal *p,
+                                const char *kind, const char *holder, struct why *why)
+{
+    if (may_everything(p))
+        return OK;
+    for (const struct dormant_grant *grant = dormant_grants_of(r, a, kind, holder); grant->repo; grant++)
+        if (!dormant_grant_covered(r, a, p, kind, holder, grant))
+            return fail(why, ERR_FORBIDDEN,
+                        "'%.100s' has permissions on a deleted repository that you don't have", holder);
+    return OK;
+}
+
+enum err role_grants_covered(struct meta_reader *r, struct arena *a, const struct principal *p,
+                             const struct role *role, struct why *why)
+{
+    enum err e = grants_cover(p, role->permissions, why);
+
+    return e ? e : dormant_grants_covered(r, a, p, HOLDER_ROLE, role->name, why);
 }
 
 bool roles_may_delete(const char *const *roles, unsigned role_count, const char *scope, const char *repo,

@@ -145,20 +145,22 @@ static void roles_append(json_t *list, const json_t *role)
         json_array_append(list, (json_t *)(uintptr_t)item);
 }
 
-/* Adds the roles of `group` (NULL: of all groups) to `list`. */
-static void group_roles(const json_t *map, const char *group, json_t *list)
+/* Adds the roles of `group` (NULL: of all groups) to `list`. True: it has an entry, which may be empty. */
+static bool group_roles(const json_t *map, const char *group, json_t *list)
 {
+    bool is_mapped = false;
     const char *name;
     json_t *role;
     size_t i;
     const json_t *item;
     json_array_foreach (map, i, item)
-        group_roles(item, group, list);
-    if (!json_is_object(map))
-        return;
+        is_mapped |= group_roles(item, group, list);
     json_object_foreach ((json_t *)(uintptr_t)map, name, role)
-        if (!group || strcmp(group, name) == 0)
+        if (!group || strcmp(group, name) == 0) {
             roles_append(list, role);
+            is_mapped = true;
+        }
+    return is_mapped;
 }
 
 json_t *provider_config_roles(const json_t *config)
@@ -232,9 +234,10 @@ enum err sso_admit(const struct provider *p, const struct sso_identity *who, jso
     if (!who->groups && !p->default_role)
         return OK;
     json_t *roles = json_array();
+    bool is_mapped = false;
     json_array_foreach (who->groups, i, group)
-        group_roles(json_object_get(p->config, "group-roles"), json_string_value(group), roles);
-    if (!json_array_size(roles) && p->default_role)
+        is_mapped |= group_roles(json_object_get(p->config, "group-roles"), json_string_value(group), roles);
+    if (!is_mapped && p->default_role)
         json_array_append_new(roles, json_string(p->default_role));
     *ret_roles = roles;
     return OK;

@@ -266,7 +266,10 @@ int cli_repo_edit(struct cli *cli, int argc, char **argv)
     if (!keys)
         return CLI_USAGE;
     bool edits_lists = edits_members || cli_option(cli, "remote-key") || cli_option(cli, "allow-upstream");
-    if (json_object_size(keys) == 0 && !edits_lists && !cli_option(cli, "revive-grants")) {
+    if (json_object_size(keys) == 0 && !edits_lists) {
+        if (cli_option(cli, "revive-grants")) /* Until then, the caller may be unable to read it. */
+            return save(cli, (struct cli_request){ .method = "PATCH", .path = get.path }, keys, argv[0],
+                        true);
         cli_say("specify what to change, such as --set quota=10GB; see `pantera help repo edit`");
         return CLI_USAGE;
     }

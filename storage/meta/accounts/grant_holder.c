@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Knows where roles, trust rules and components name repositories (grant_holder.h). */
+/* Knows where roles, trust rules, components and providers name repositories (grant_holder.h). */
 #include "storage/meta/accounts/grant_holder.h"
 
 #include <fnmatch.h>
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/meta/accounts/project.h"
 #include "pantera/meta/setting.h"
 #include "storage/meta/sql.h"
 
@@ -106,6 +107,85 @@ static void component_give(struct arena *a, json_t *component, const char *repo,
         json_object_set_new(component, json_string_value(json_array_get(grants, i)), json_string(repo));
 }
 
+/* --- providers: "group-roles" and "default-role" can name the roles of a project. Each grant is
+ * [group, level], where the group null stands for "default-role". --- */
+
+/* True if `role` belongs to the project. The grant is then appended. */
+static bool project_role_take(const json_t *role, const char *project, const char *group, json_t *grants)
+{
+    struct project_member parsed;
+    struct arena a;
+
+    arena_init(&a);
+    bool belongs = json_is_string(role) && project_of_role(&a, json_string_value(role), &parsed) &&
+                   strcmp(parsed.project, project) == 0;
+    if (belongs)
+        json_array_append_new(grants, json_pack("[s?, s]", group, project_levels[parsed.level]));
+    arena_release(&a);
+    return belongs;
+}
+
+/* "group-roles" is an object or an array of objects. Returns NULL after the last one. */
+static json_t *group_map_at(const json_t *config, size_t index)
+{
+    json_t *maps = json_object_get(config, "group-roles");
+
+    return json_is_object(maps) && index == 0 ? maps : json_array_get(maps, index);
+}
+
+/* A group keeps its entry, so that sign-ins still replace roles, and its users get no default role. */
+static void provider_take(json_t *config, const char *repo, json_t *grants)
+{
+    const char *group;
+    json_t *map, *roles;
+
+    for (size_t m = 0; (map = group_map_at(config, m)); m++)
+        json_object_foreach (map, group, roles) {
+            for (size_t i = json_array_size(roles); i-- > 0;)
+                if (project_role_take(json_array_get(roles, i), repo, group, grants))
+                    json_array_remove(roles, i);
+            if (project_role_take(roles, repo, group, grants))
+                json_object_set_new(map, group, json_array());
+        }
+    if (project_role_take(json_object_get(config, "default-role"), repo, NULL, grants))
+        json_object_del(config, "default-role");
+}
+
+/* A group whose entry has been removed meanwhile gets nothing. */
+static void group_role_add(json_t *config, const char *group, const char *role)
+{
+    json_t *map;
+
+    for (size_t m = 0; (map = group_map_at(config, m)); m++) {
+        json_t *roles = json_object_get(map, group);
+        if (!roles)
+            continue;
+        if (json_is_string(roles))
+            json_object_set_new(map, group, json_pack("[O, s]", roles, role));
+        else if (json_array_size(roles) == 0)
+            json_object_set_new(map, group, json_string(role));
+        else if (!json_has_text(roles, role))
+            json_array_append_new(roles, json_string(role));
+        return;
+    }
+}
+
+static void provider_give(struct arena *a, json_t *config, const char *repo, const json_t *grants)
+{
+    const json_t *grant;
+    size_t i;
+
+    json_array_foreach (grants, i, grant) {
+        const char *group = json_string_value(json_array_get(grant, 0));
+        const char *role =
+            arena_printf(a, "project/%s/%s", repo, json_string_value(json_array_get(grant, 1)));
+        if (group)
+            group_role_add(config, group, role);
+        else if (!json_object_get(config, "default-role"))
+            json_object_set_new(config, "default-role", json_string(role));
+    }
+}
+
 /* --- the table --- */
 
 #define COMPONENTS " FROM setting s, json_each(s.value) c WHERE s.name = '" COMPONENTS_SETTING "' "
@@ -140,6 +220,16 @@ const struct holder_kind holder_kinds[] = {
                  "WHERE name = '" COMPONENTS_SETTING "'",
         .take = component_take,
         .give = component_give,
+    },
+    {
+        .name = HOLDER_PROVIDER,
+        .plural = "providers",
+        .candidates = "SELECT type, config FROM auth_provider WHERE instr(config, ?1)",
+        .read = "SELECT config FROM auth_provider WHERE type = ?1",
+        .write = "UPDATE auth_provider SET config = ?2, updated_ms = updated_ms + 1 WHERE type = ?1",
+        .object = "SELECT id FROM auth_provider WHERE type = ?1",
+        .take = provider_take,
+        .give = provider_give,
     },
     { 0 },
 };

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A *holder* has a JSON document that grants access to repositories by name: a role, a trust rule or a
- * component. These functions move one repository's grants out of such a document and into it. */
+/* A *holder* has a JSON document that grants access to repositories by name: a role, a trust rule, a
+ * component or a sign-in provider. These functions move one repository's grants out of such a document and
+ * into it. */
 #ifndef STORAGE_META_GRANT_HOLDER_H
 #define STORAGE_META_GRANT_HOLDER_H
 
-#include "pantera/meta.h"
-
-#define HOLDER_ROLE "role"
-#define HOLDER_TRUST_RULE "trust-rule"
-#define HOLDER_COMPONENT "component"
+#include "pantera/meta/accounts/name_uses.h"
 
 struct holder_kind {
     const char *name;       /* in the table dormant_grant, and as a kind of configuration object */
@@ -16,6 +13,7 @@ struct holder_kind {
     const char *candidates; /* selects the name and document of each holder that may name the repository ?1 */
     const char *read;       /* selects the document of the holder ?1 */
     const char *write;      /* gives the holder ?1 the document ?2 */
+    const char *object;     /* selects its name as a configuration object, if that is not ?1 */
     /* Removes the repository's grants, and appends them to `grants` in a form that lacks its name. */
     void (*take)(json_t *document, const char *repo, json_t *grants);
     /* Adds such grants to those that the document has. */

@@ -13,6 +13,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/secret.h"
 #include "storage/meta/accounts/admin.h"
+#include "storage/meta/accounts/repo_grants.h"
 #include "storage/meta/accounts/scim_account.h"
 #include "storage/meta/accounts/sessions.h"
 #include "storage/meta/ops.h"
@@ -240,6 +241,7 @@ enum err op_provider_config(struct txn *t, const json_t *args, json_t **ret_resu
     enum err e = row_read(t, args, &row, why);
     if (e)
         return e;
+    dormant_grants_replace(t, args, HOLDER_PROVIDER, row.type);
     json_t *old = json_loads(row.config, 0, NULL);
     e = config_write(t, row.id, config, old, why);
     json_decref(old);
@@ -267,6 +269,7 @@ enum err op_provider_delete(struct txn *t, const json_t *args, json_t **ret_resu
     if (e)
         return e;
     suspended_tokens_end(t, row.type);
+    dormant_grants_drop(t, HOLDER_PROVIDER, row.type);
     e = sql_do(t, "DELETE FROM auth_provider WHERE id = ?", "i", row.id);
     if (!e)
         e = sql_do(t, "DELETE FROM comparison_failure WHERE provider = ?", "i", row.id);
@@ -417,6 +420,7 @@ static void roles_follow(struct txn *t, const char *name, const json_t *roles, j
         json_array_append_new(old, json_string(sql_str(q, 0, txn_arena(t))));
     sql_end(q);
     roles_set(t, name, roles, skipped);
+    dormant_grants_drop(t, HOLDER_MEMBER, name); /* The user may have left the group since. */
     if (had_admin && !admin_remains(t)) {
         log_warn("storage",
                  "not updating the roles of '%s' from the provider's groups, because that would leave no "

@@ -7,6 +7,7 @@
 #include "pantera/base/json.h"
 #include "pantera/meta/accounts/name_uses.h"
 #include "pantera/meta/accounts/project.h"
+#include "storage/meta/accounts/scim_account.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/internal.h"
@@ -61,6 +62,16 @@ static void project_suspend(struct txn *t, int64_t repo_id, const char *project)
                       repo_id, registries[i]) == OK);
 }
 
+static void facts_keep(struct txn *t, int64_t repo_id)
+{
+    check(sql_run(t,
+                  "INSERT INTO dormant_grant SELECT id, '" FACT_TYPE "', type, 'true' FROM repository "
+                  "WHERE id = ?1 UNION ALL SELECT r.id, '" FACT_SOURCE
+                  "', m.source, 'true' FROM repository r "
+                  "JOIN object_mark m USING (name, created_ms) WHERE r.id = ?1 AND m.kind = 'repository'",
+                  repo_id) == OK);
+}
+
 void repo_grants_suspend(struct txn *t, int64_t repo_id, const char *name)
 {
     struct arena *a = txn_arena(t);
@@ -69,13 +80,55 @@ void repo_grants_suspend(struct txn *t, int64_t repo_id, const char *name)
         return;
     for (const struct holder_kind *kind = holder_kinds; kind->name; kind++)
         for (const struct holder *h = holders_find(txn_reader(t), a, kind, name); h->name; h++) {
-            if (object_is_managed(t, kind->name, h->name))
+            const char *object = kind->object ? sql_text(t, a, kind->object, h->name) : h->name;
+            if (object_is_managed(t, kind->name, object))
                 continue;
             holder_write(t, kind, h->name, h->document);
             check(sql_run(t, "INSERT OR REPLACE INTO dormant_grant VALUES (?, ?, ?, ?)", repo_id, kind->name,
                           h->name, json_text(a, json_incref(h->grants))) == OK);
         }
     project_suspend(t, repo_id, name);
+    facts_keep(t, repo_id);
+}
+
+/* `find` selects the id and the type of each provider that names ?1. Returns such a type, or NULL. */
+static const char *unmanaged_provider(struct txn *t, const char *find, const char *name)
+{
+    struct sql *q = sql_query(t, find, name);
+    const char *type = NULL;
+
+    while (!type && sql_row(q))
+        if (!object_is_managed(t, HOLDER_PROVIDER, sql_str(q, 0, NULL)))
+            type = sql_str(q, 1, txn_arena(t));
+    sql_end(q);
+    return type;
+}
+
+enum err role_deletion_check(struct txn *t, const char *role, struct why *why)
+{
+    const char *provider =
+        unmanaged_provider(t,
+                           "SELECT id, type FROM auth_provider WHERE config ->> '$.\"default-role\"' = ?1 OR "
+                           "EXISTS (SELECT 1 FROM json_tree(config, '$.\"group-roles\"') WHERE atom = ?1)",
+                           role);
+
+    return provider ? fail(why, ERR_CONFLICT,
+                           "the sign-in provider '%s' assigns the role '%.80s'; remove the role from its "
+                           "'group-roles' and 'default-role' first",
+                           provider, role)
+                    : OK;
+}
+
+enum err account_deletion_check(struct txn *t, const char *account, struct why *why)
+{
+    const char *provider =
+        unmanaged_provider(t, "SELECT id, type FROM auth_provider WHERE " SCIM_ACCOUNT " = ?1", account);
+
+    return provider ? fail(why, ERR_CONFLICT,
+                           "'%.80s' is the 'scim-account' of the sign-in provider '%s'; change that setting "
+                           "first, or disable the account",
+                           account, provider)
+                    : OK;
 }
 
 /* --- reviving --- */
@@ -116,15 +169,23 @@ void repo_grants_revive(struct txn *t, int64_t deleted_id, const char *name)
     enum { KIND, HOLDER, GRANTS };
     struct arena *a = txn_arena(t);
 
+    /* A repository of another type is not a project. */
+    bool has_its_type = sql_exists(t,
+                                   "SELECT 1 FROM dormant_grant JOIN repository r ON holder = r.type "
+                                   "WHERE repo_id = ? AND kind = '" FACT_TYPE "' AND r.name = ?",
+                                   deleted_id, name);
     struct sql *q =
         sql_query(t, "SELECT kind, holder, grants FROM dormant_grant WHERE repo_id = ?", deleted_id);
     while (sql_row(q)) {
         const char *kind = sql_str(q, KIND, a), *holder = sql_str(q, HOLDER, a);
-        if (strcmp(kind, HOLDER_MEMBER) == 0)
+        bool is_provider = strcmp(kind, HOLDER_PROVIDER) == 0;
+        if (has_its_type && strcmp(kind, HOLDER_MEMBER) == 0)
             member_revive(t, name, holder, sql_int(q, GRANTS));
-        else if (strcmp(kind, HOLDER_REGISTRY) == 0)
+        else if (has_its_type && strcmp(kind, HOLDER_REGISTRY) == 0)
             registry_revive(t, name, holder);
-        else
+        else if (has_its_type && is_provider) /* It needs the project's roles, even without members. */
+            check(project_repo_add(t, name, name, NULL) == OK);
+        if (holder_kind_find(kind) && (has_its_type || !is_provider))
             holder_revive(t, holder_kind_find(kind), holder,
                           json_in(a, json_loads(sql_str(q, GRANTS, NULL), 0, NULL)), name);
     }
@@ -138,12 +199,13 @@ void repo_grants_revive(struct txn *t, int64_t deleted_id, const char *name)
 }
 
 /* The API has checked that the caller may revive the grants of this very repository. */
-void repo_grants_inherit(struct txn *t, const json_t *put_args)
+void repo_grants_inherit(struct txn *t, const json_t *put_args, int64_t found_id)
 {
     const char *name = arg_text(put_args, "name");
     int64_t deleted_id = arg_int(put_args, "revives", 0);
 
-    if (!deleted_id || deleted_id != deleted_namesake(txn_reader(t), name))
+    if (!deleted_id || arg_int(put_args, "revives_into", 0) != found_id ||
+        deleted_id != dormant_namesake(txn_reader(t), txn_arena(t), name, txn_now(t)))
         return;
     const json_t *revived = dormant_uses_find(txn_reader(t), txn_arena(t), name, txn_now(t));
     repo_grants_revive(t, deleted_id, name);

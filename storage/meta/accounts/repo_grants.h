@@ -11,17 +11,25 @@
 
 #include "storage/meta/accounts/grant_holder.h"
 
-/* Two more kinds of dormant grants. Their holders are a user's name and a registry's id. */
-#define HOLDER_MEMBER "member"
+/* Three more kinds of rows in dormant_grant. Their holders are the id of a project's registry, and two facts
+ * about the deleted repository that grant nothing: its type, and the configuration source that managed it. */
 #define HOLDER_REGISTRY "registry"
+#define FACT_TYPE "type"
+#define FACT_SOURCE "source"
 
 /* False: the upgrade is not finalized, so the grants have kept the old name. */
 bool repo_grants_rename(struct txn *t, int64_t repo_id, const char *name, const char *new_name);
+/* Call this while the repository still has its row. */
 void repo_grants_suspend(struct txn *t, int64_t repo_id, const char *name);
 /* Gives the dormant grants of `deleted_id` to the existing repository `name`, which may be the same one. */
 void repo_grants_revive(struct txn *t, int64_t deleted_id, const char *name);
-/* The same for the arguments of repo.put, if they have `revives`. */
-void repo_grants_inherit(struct txn *t, const json_t *put_args);
+/* The same for the arguments of repo.put, if they have `revives`. `found_id` is 0 for a new repository. */
+void repo_grants_inherit(struct txn *t, const json_t *put_args, int64_t found_id);
+
+/* CONFLICT: a provider's settings name this role or service account, so a later one with its name would take
+ * its place. A provider that a configuration file manages does not count. */
+enum err role_deletion_check(struct txn *t, const char *role, struct why *why);
+enum err account_deletion_check(struct txn *t, const char *account, struct why *why);
 
 void dormant_grants_drop(struct txn *t, const char *kind, const char *holder);
 /* For an operation that writes a whole holder. If it replaces the holder, it revokes the dormant grants too.

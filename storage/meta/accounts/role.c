@@ -217,6 +217,8 @@ enum err op_role_delete(struct txn *t, const json_t *args, json_t **ret_result, 
         return e;
     if (sql_changes(t) == 0)
         return fail(why, ERR_NOT_FOUND, "Role '%s' not found", name);
+    if ((e = role_deletion_check(t, name, why)))
+        return e;
     dormant_grants_drop(t, HOLDER_ROLE, name);
     if ((e = sql_do(t, "DELETE FROM user_role WHERE role = ?", "s", name)))
         return e;

@@ -14,10 +14,18 @@
 
 const char *scope_pin(struct meta_reader *r, struct arena *a, const char *scope)
 {
-    bool has_entries = scope && strchr(scope, ':');
-    long long latest = has_entries ? sql_number(r, "SELECT max(seq) FROM former_name") : 0;
+    bool needs_pin = scope && strchr(scope, ':') && !strstr(scope, PIN);
+    long long latest = needs_pin ? sql_number(r, "SELECT max(seq) FROM former_name") : 0;
 
     return latest ? arena_printf(a, "%s" PIN "%lld:*", scope, latest) : scope;
+}
+
+const char *token_pinned_scope(struct meta_reader *r, struct arena *a, const char *user, const char *id)
+{
+    const char *scope = sql_text(r, a, "SELECT scope FROM token WHERE user = ? AND id = ?", user, id);
+    bool predates_rows = scope && !strstr(scope, PIN) && sql_exists(r, "SELECT 1 FROM former_name");
+
+    return predates_rows ? arena_printf(a, "%s" PIN "0:*", scope) : scope;
 }
 
 /* Reads the entries TYPE:NAME:ACTIONS of a pinned scope. */
@@ -78,6 +86,26 @@ const char *scope_resolve(struct meta_reader *r, struct arena *a, const char *pi
         strbuf_printf(&resolved, "%s%s%s%s", resolved.length ? " " : "", entry.type, name, entry.end);
     }
     return resolved.text;
+}
+
+json_t *token_limits_moved(struct meta_reader *r, struct arena *a, int64_t now_ms)
+{
+    json_t *ids = json_in(a, json_array());
+
+    struct sql *q =
+        sql_query(r,
+                  "SELECT DISTINCT scope FROM token WHERE (user, id) IN "
+                  "(SELECT user, id FROM unrevoked_token WHERE kind = 'api' AND valid_until_ms > ?) "
+                  "AND instr(scope, 'artifacts:')",
+                  now_ms);
+    while (sql_row(q)) {
+        struct scope_reader scope = scope_open(r, a, sql_str(q, 0, NULL));
+        for (struct scope_entry entry; scope_next(&scope, &entry);)
+            if (entry.moved_id)
+                json_array_append_new(ids, json_integer(entry.moved_id));
+    }
+    sql_end(q);
+    return ids;
 }
 
 json_t *tokens_limited_to(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,

@@ -348,6 +348,8 @@ enum err op_user_delete(struct txn *t, const json_t *args, json_t **ret_result, 
     enum err e = name_arg(args, &name, why);
     if (e)
         return e;
+    if (is_service_account(t, name) && (e = account_deletion_check(t, name, why)))
+        return e;
     bool had_admin = admin_remains(t);
     e = user_remove(t, name, why);
     if (!e && had_admin && !admin_remains(t))

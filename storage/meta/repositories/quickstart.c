@@ -83,8 +83,8 @@ enum err op_repo_quickstart(struct txn *t, const json_t *args, json_t **ret_resu
         json_decref(result);
         if (e)
             return e;
-        if (stored && json_flag_at(args, "by_administrator"))
-            repo_grants_inherit(t, put);
+        if (stored)
+            repo_grants_inherit(t, put, sql_number(t, "SELECT id FROM repository WHERE name = ?", name));
         if (!stored)
             json_array_append_new(created, json_string(name));
     }

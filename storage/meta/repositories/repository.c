@@ -286,6 +286,8 @@ enum err op_repo_put(struct txn *t, const json_t *args, json_t **ret_result, str
         goto out;
     }
     exists = current_get(t, name, &row);
+    if (exists) /* The caller may need the revived grants to see the repository. */
+        repo_grants_inherit(t, args, row.id);
     if ((e = exists ? OK : repo_name_check_for(type, name, why)) ||
         (e = expect_check(t, args, &row, exists, why)))
         goto out;
@@ -308,7 +310,8 @@ enum err op_repo_put(struct txn *t, const json_t *args, json_t **ret_result, str
     deleted_review_repository(t, id, old, config);
     if (arg_text(args, "project") && (e = project_repo_add(t, arg_text(args, "project"), name, why)))
         goto out;
-    repo_grants_inherit(t, args);
+    if (!exists)
+        repo_grants_inherit(t, args, 0);
     *ret_result = exists ? cooldown_review(t, id) : json_pack("{s:b}", "more", false);
     json_object_update_new(*ret_result, json_pack("{s:I, s:b}", "id", (json_int_t)id, "created", !exists));
 out:
@@ -432,11 +435,11 @@ enum err op_repo_delete(struct txn *t, const json_t *args, json_t **ret_result, 
     purge_record_last_name(t, row.id);
     if (!deleted_repository_keep(t, row.id))
         repository_discard(t, row.id);
+    repo_grants_suspend(t, row.id, name);
     check(!sql_do(t, "DELETE FROM repository WHERE id = ?", "i", row.id));
     stats_drop(t, row.id);
     members_rename(t, name, NULL);
     group_watch_end(t, &groups);
-    repo_grants_suspend(t, row.id, name);
     project_repo_renamed(t, name, NULL);
     webhooks_rename(t, name, NULL);
     return OK;

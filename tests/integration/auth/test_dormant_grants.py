@@ -2,7 +2,7 @@
 """What users see of the grants of a renamed or deleted repository, and who can revive them."""
 import json
 
-from command_line import FAILED, Cli
+from command_line import FAILED, NOT_FOUND, Cli
 from deletions import Deletions
 from job_issuer import key_set, trust_rule
 from pantera import PASSWORD, Client
@@ -65,6 +65,127 @@ def test_only_somebody_who_could_write_to_it_revives_or_restores(bench, tmp_path
     cli("repo", "create", name, "file", "--revive-grants", code=FAILED)
     deletion = deletions.of_repository()
     assert other.api("POST", f"/deletions/{deletion}/undo", {"name": "aside"}).status == 404
+
+
+def test_its_creator_revives_them_later(bench, tmp_path):
+    admin, name = bench.admin, bench.repository("file")
+    lead = person(admin, "owner", {name: ["read", "write"], "api_repository_permissions": LEAD})
+    cli = Cli(tmp_path, bench.cli.url).login("owner", PASSWORD)
+    cli("repo", "delete", name, "--yes")
+    cli("repo", "create", name, "file")
+    assert lead.api("GET", f"/repositories/{name}").status == 404
+    cli("repo", "edit", name, "--revive-grants")
+    lead.put(f"/{name}/file", b"the owner's")
+
+    cli("repo", "delete", name, "--yes")
+    admin.put_repo(name)
+    cli("repo", "edit", name, "--revive-grants", code=NOT_FOUND)
+    assert lead.api("GET", f"/repositories/{name}").status == 404
+
+
+def test_the_flag_skips_namesakes_without_grants(bench):
+    admin, cli, name = bench.admin, bench.cli, bench.repository("file")
+    token = admin.must("POST", "/auth/token/generate", {"label": "qa", "repositories": {name: ["read"]}})
+    limited = Client(admin.node, token=token["token"])
+    for holder in (None, "tester"):
+        client = person(admin, holder, {name: ["read"]}) if holder else limited
+        for flags in ((), ("--revive-grants",)):
+            cli("repo", "delete", name, "--yes")
+            cli("repo", "create", name, "file", *flags)
+        admin.put(f"/{name}/file", b"content")
+        client.get(f"/{name}/file")
+    cli("repo", "edit", name, "--revive-grants")
+    assert "nothing was revived" in cli.err
+
+
+def test_a_replacement_keeps_the_dormant_limit_of_its_token(bench):
+    admin, name = bench.admin, bench.repository("file")
+    admin.put(f"/{name}/file", b"content")
+    old = admin.must("POST", "/auth/token/generate", {"label": "ci", "repositories": {name: ["read"]}})
+    admin.must("DELETE", f"/repositories/{name}")
+    admin.put_repo(name)
+    admin.put(f"/{name}/file", b"another team's")
+    replacement = admin.must("POST", "/auth/token/generate", {"replaces": old["id"]})
+    new = Client(admin.node, token=replacement["token"])
+    new.get(f"/{name}/file", 404)
+    deletions = Deletions(admin, name)
+    deletions.undo(deletions.of_repository(), name="returned")
+    new.get("/returned/file")
+
+
+def test_nobody_hands_out_or_takes_over_dormant_grants(bench):
+    admin, name = bench.admin, bench.repository("file")
+    desk = {"api_user_permissions": ["read", "update", "change_password"], "api_role_permissions": ["*"]}
+    outsider, insider = person(admin, "hal", desk), person(admin, "ida", desk | {name: ["read"]})
+    person(admin, "fay", {name: ["read"]})
+    admin.must("PUT", "/service-accounts/payer", {"roles": ["fay"]})
+    for user in ("intern", "member"):
+        admin.put_user(user)
+    assert dialect(admin, "POST", "/denia/v1/projects", {"name": "wages"}).status == 200
+    membership = {"user_id": "member", "role": "viewer"}
+    assert dialect(admin, "POST", "/denia/v1/projects/wages/members", membership).status == 201
+    for repository in (name, "wages"):
+        admin.must("DELETE", f"/repositories/{repository}")
+
+    password = {"new_pass": PASSWORD + "2"}
+    assert outsider.api("POST", "/users/member/password", password).status == 403
+    for request in (("PUT", "/users/intern", {"roles": ["fay"]}), ("POST", "/users/fay/password", password),
+                    ("POST", "/service-accounts/payer/tokens", {"label": "mine"}),
+                    ("POST", "/roles/fay/enable")):
+        assert outsider.api(*request).status == 403, request
+        insider.must(*request)
+
+
+def test_a_provider_follows_a_project_and_keeps_its_roles_and_account(bench):
+    admin = bench.admin
+    admin.put_role("staff", {})
+    admin.put_role("web", {})
+    admin.must("PUT", "/service-accounts/scim", {"roles": []})
+    admin.put_user("first")
+
+    def project_create(name):
+        assert dialect(admin, "POST", "/denia/v1/projects", {"name": name}).status == 200
+        membership = {"user_id": "first", "role": "viewer"}
+        assert dialect(admin, "POST", f"/denia/v1/projects/{name}/members", membership).status == 201
+
+    def mapping():
+        providers = admin.must("GET", "/auth-providers")["providers"]
+        return next(item for item in providers if item["type"] == "oidc")["config"]["group-roles"]
+
+    project_create("blog")
+    config = {"issuer": bench.up.url, "allow-http": True, "client-id": "pantera", "default-role": "staff",
+              "scim-account": "scim",
+              "group-roles": {"editors": "project/blog/admin", "web": ["web", "project/blog/viewer"]}}
+    provider = admin.must("POST", "/auth-providers", {"type": "oidc", "config": config})
+    admin.must("PUT", "/repositories/blog/move", {"new_name": "news"})
+    renamed = {"editors": "project/news/admin", "web": ["web", "project/news/viewer"]}
+    assert mapping() == renamed
+
+    admin.must("DELETE", "/repositories/news")
+    project_create("news")
+    assert mapping() == {"editors": [], "web": ["web"]}
+    bench.cli("provider", "set", str(provider["id"]), "client-id=another")
+    bench.cli("repo", "access", "news")
+    assert "the sign-in provider 'oidc'" in bench.cli.err
+    bench.cli("repo", "edit", "news", "--revive-grants")
+    assert mapping() == renamed
+
+    named = ("/roles/staff", "/roles/web", "/service-accounts/scim")
+    assert [admin.api("DELETE", path).status for path in named] == [409, 409, 409]
+    admin.must("DELETE", f"/auth-providers/{provider['id']}")
+    for path in named:
+        admin.must("DELETE", path)
+
+
+def test_the_creator_of_a_project_is_its_admin_but_not_of_another_type(bench):
+    admin = bench.admin
+    creator = person(admin, "mia", {"api_repository_permissions": ["create"]})
+    assert dialect(creator, "POST", "/denia/v1/projects", {"name": "mine"}).status == 200
+    members = dialect(creator, "GET", "/denia/v1/projects/mine/members").json()
+    assert [(item["user_id"], item["role"]) for item in members] == [("mia", "admin")]
+    admin.must("DELETE", "/repositories/mine")
+    bench.cli("repo", "create", "mine", "file", "--revive-grants")
+    assert admin.must("GET", "/users/mia")["roles"] == ["mia"]
 
 
 def test_the_quick_start_revives_them(bench):
@@ -183,3 +304,21 @@ def test_config_apply_converges(bench, tmp_path):
     admin.must("DELETE", "/repositories/gone")
     file.write_text(bench.cli("config", "export"))
     bench.cli("config", "diff", "-f", str(file))
+
+
+def test_a_source_revives_what_it_has_pruned(bench, tmp_path):
+    admin, file = bench.admin, tmp_path / "web.yaml"
+    person(admin, "pipeline", {"site": ["*"], "docs": ["*"], "api_repository_permissions": LEAD})
+    cli = Cli(tmp_path, bench.cli.url).login("pipeline", PASSWORD)
+
+    def apply(source, *names):
+        repositories = {name: {"type": "file"} for name in names}
+        file.write_text(json.dumps({"source": source, "repositories": repositories}))
+        cli("config", "apply", "-f", str(file), "--prune", "--yes")
+
+    for names in (("site", "docs"), ("site",), ("site", "docs")):
+        apply("web", *names)
+        cli("config", "diff", "-f", str(file))
+    apply("web", "site")
+    apply("another", "docs")
+    assert "docs" not in admin.must("GET", "/roles/pipeline")["permissions"]

@@ -45,7 +45,7 @@ class GrantHistory:
     def __init__(self, admin, seed):
         self.admin, self.random, self.seed = admin, random.Random(seed), seed
         self.names = [f"{word}{seed}" for word in ("libs", "apps", "tools")]
-        self.repositories, self.holders, self.last_named, self.done = [], {}, {}, []
+        self.repositories, self.holders, self.done = [], {}, []
         self.roles = [f"{word}{seed}" for word in ("whole", "typed", "pattern", "file")]
         self.account, self.rule = f"ci{seed}", f"rule{seed}"
         self.job = job_token(f"cluster{seed}")
@@ -75,6 +75,12 @@ class GrantHistory:
         for holder in self.holders.values() if holders is None else holders:
             holder.targets = {new if target == old else target for target in holder.targets}
 
+    def dormant_namesake(self, name):
+        granted = [repository for repository in self.repositories
+                   if repository.deletion and repository.name == name
+                   and any(repository in holder.targets for holder in self.holders.values())]
+        return max(granted, key=lambda repository: repository.deletion, default=None)
+
     def give_name(self, repository, name):
         repository.name, repository.deletion = name, 0
         self.retarget(name, repository)
@@ -87,12 +93,10 @@ class GrantHistory:
         revives = self.random.random() < 0.4
         self.admin.must("PUT", f"/repositories/{name}?revive_grants={json.dumps(revives)}", FILE_REPOSITORY)
         self.admin.put(f"/{name}/a/file", b"content")
-        earlier = self.last_named.get(name)
+        earlier = self.dormant_namesake(name)
         self.repositories.append(repository := Repository(name))
-        if revives and earlier and earlier.deletion and earlier.name == name:
+        if revives and earlier:
             self.retarget(earlier, repository)
-            self.last_named = {key: repository if value is earlier else value
-                               for key, value in self.last_named.items()}
         self.give_name(repository, name)
         return name, revives
 
@@ -100,7 +104,6 @@ class GrantHistory:
         if not (name := self.pick(self.existing())) or not (new_name := self.free_name()):
             return None
         self.admin.must("PUT", f"/repositories/{name}/move", {"new_name": new_name})
-        self.last_named[name] = self.existing()[name]
         self.give_name(self.existing()[name], new_name)
         return name, new_name
 
@@ -108,7 +111,7 @@ class GrantHistory:
         if not (name := self.pick(self.existing())):
             return None
         self.admin.must("DELETE", f"/repositories/{name}")
-        self.last_named[name] = repository = self.existing()[name]
+        repository = self.existing()[name]
         repository.deletion = Deletions(self.admin, name).of_repository()
         self.retarget(repository, name, [holder for holder in self.holders.values() if holder.is_from_file])
         return name

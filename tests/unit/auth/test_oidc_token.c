@@ -311,6 +311,9 @@ static void sso_admit_follows_the_configuration(void **state)
     assert_int_equal(admit(map, "joe", NULL, "[\"reader\"]"), OK);
     assert_int_equal(
         admit("{\"group-roles\": [{\"dev\": \"deployer\"}]}", "joe", "[\"dev\"]", "[\"deployer\"]"), OK);
+    assert_int_equal(
+        admit("{\"group-roles\": {\"dev\": []}, \"default-role\": \"reader\"}", "joe", "[\"dev\"]", "[]"),
+        OK);
     assert_int_equal(admit("{}", "joe", "[\"dev\"]", "[]"), OK);
     assert_int_equal(admit("{}", "joe", NULL, NULL), OK);
     assert_int_equal(admit("{\"allowed-groups\": [\"dev\"]}", "joe", "[\"ops\"]", NULL), ERR_FORBIDDEN);
