@@ -214,17 +214,19 @@ void repo_grants_inherit(struct txn *t, const json_t *put_args, int64_t found_id
 
 /* --- revoking --- */
 
-void dormant_grants_drop(struct txn *t, const char *kind, const char *holder)
+bool dormant_grants_drop(struct txn *t, const char *kind, const char *holder)
 {
     check(sql_run(t, "DELETE FROM dormant_grant WHERE kind = ? AND holder = ?", kind, holder) == OK);
-    if (sql_changes(t) > 0)
-        t->has_unlisted_change = true;
+    if (sql_changes(t) == 0)
+        return false;
+    t->has_unlisted_change = true;
+    return true;
 }
 
-void dormant_grants_replace(struct txn *t, const json_t *args, const char *kind, const char *holder)
+bool dormant_grants_replace(struct txn *t, const json_t *args, const char *kind, const char *holder)
 {
     const json_t *request = json_object_get(args, "_object");
+    bool replaces = !arg_text(request, "if_match") || arg_text(request, "source");
 
-    if (!arg_text(request, "if_match") || arg_text(request, "source"))
-        dormant_grants_drop(t, kind, holder);
+    return replaces && dormant_grants_drop(t, kind, holder);
 }

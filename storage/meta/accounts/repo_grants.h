@@ -31,9 +31,10 @@ void repo_grants_inherit(struct txn *t, const json_t *put_args, int64_t found_id
 enum err role_deletion_check(struct txn *t, const char *role, struct why *why);
 enum err account_deletion_check(struct txn *t, const char *account, struct why *why);
 
-void dormant_grants_drop(struct txn *t, const char *kind, const char *holder);
+/* Both return true if they have revoked a grant. */
+bool dormant_grants_drop(struct txn *t, const char *kind, const char *holder);
 /* For an operation that writes a whole holder. If it replaces the holder, it revokes the dormant grants too.
  * With If-Match it only edits what its caller has read, which did not include them. */
-void dormant_grants_replace(struct txn *t, const json_t *args, const char *kind, const char *holder);
+bool dormant_grants_replace(struct txn *t, const json_t *args, const char *kind, const char *holder);
 
 #endif

@@ -109,8 +109,9 @@ enum err op_trust_put(struct txn *t, const json_t *args, json_t **ret_result, st
         return fail(why, ERR_BAD_REQUEST, "the limit of %d trust rules has been reached; delete one first",
                     RULES_MAX);
     *ret_result = json_pack("{s:b}", "created", state == NEW);
-    dormant_grants_replace(t, args, HOLDER_TRUST_RULE, name);
-    if (state == SAME)
+    /* The tokens of running jobs would get a dormant grant back with an undo. */
+    bool revokes_dormant = dormant_grants_replace(t, args, HOLDER_TRUST_RULE, name);
+    if (state == SAME && !revokes_dormant)
         return OK;
     rule_tokens_end(t, name);
     return sql_run(

@@ -4,7 +4,7 @@ import json
 
 from command_line import FAILED, NOT_FOUND, Cli
 from deletions import Deletions
-from job_issuer import key_set, trust_rule
+from job_issuer import job_token, key_set, trust_rule
 from pantera import PASSWORD, Client
 
 LEAD = ["read", "create", "update", "delete"]
@@ -111,6 +111,21 @@ def test_a_replacement_keeps_the_dormant_limit_of_its_token(bench):
     deletions = Deletions(admin, name)
     deletions.undo(deletions.of_repository(), name="returned")
     new.get("/returned/file")
+
+
+def test_replacing_a_trust_rule_revokes_the_dormant_grants_of_running_jobs(bench):
+    admin, kept, gone = bench.admin, bench.repository("file"), bench.repository("file")
+    admin.put(f"/{gone}/file", b"content")
+    admin.put_role("runner", {"*": ["read"]})
+    admin.must("PUT", "/service-accounts/runner", {"roles": ["runner"]})
+    admin.must("PUT", "/trust-rules/runs", trust_rule("runners", "runner", [kept, gone], keys=key_set()))
+    job = Client(admin.node, user="job", password=job_token("runners"))
+    job.get(f"/{gone}/file")
+    admin.must("DELETE", f"/repositories/{gone}")
+    admin.must("PUT", "/trust-rules/runs", trust_rule("runners", "runner", [kept], keys=key_set()))
+    deletions = Deletions(admin, gone)
+    deletions.undo(deletions.of_repository())
+    assert job.repo("GET", f"/{gone}/file").status in (401, 403, 404)
 
 
 def test_nobody_hands_out_or_takes_over_dormant_grants(bench):
