@@ -270,11 +270,12 @@ static bool marker_read(struct arena *a, const char *marker, struct purged_file 
     return ret->path != NULL;
 }
 
+/* The record shows where secrets were, so it is not for readers. Importers need it. */
 void purged_get(struct http_request *req)
 {
     enum { ROWS = 500 };
     struct arena *a = &req->arena;
-    const struct repo *repo = artifacts_repo(req, REPO_READ);
+    const struct repo *repo = artifacts_repo(req, REPO_WRITE);
     const char *text = query_get(a, req->query, "path"), *marker = NULL;
     const char *path = repo ? deleted_path(req, repo, text ? text : "", PATH_ROOT_TOO) : NULL;
     struct purged_file after, *files = arena_alloc(a, ROWS * sizeof *files);

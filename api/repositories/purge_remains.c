@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lists the places that will still have a purge's content afterwards.
  *
- *     remains_find (pool): files and deletions with the same digests, kept indexes, backups
- *       → on_found → on_used_layers: the layers that the purged images share with stored ones
- *       → on_spared_layers: those that they share with other deleted images → the reply
+ *     on_image_parts: the layers of the purged images, also those that other images keep
+ *       → remains_find (pool): files and deletions with the same digests, kept indexes, backups → on_found
+ *       → on_spared_layers: the layers that will move to other deletions → the reply
  *
  * A *place* in a repository that the caller may not read is only counted. */
 #include <string.h>
@@ -15,6 +15,7 @@
 #include "api/repositories/shared_parts.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "pantera/meta/artifacts/deleted.h"
 #include "pantera/meta/artifacts/deletion.h"
 #include "pantera/meta/artifacts/manifest.h"
@@ -23,7 +24,7 @@
 #include "pantera/meta/repositories/format.h"
 #include "pantera/registry/shipping.h"
 
-enum { FILES_CHECKED_MAX = 50000, PLACES_LISTED_MAX = 100 };
+enum { FILES_CHECKED_MAX = 50000, PLACES_LISTED_MAX = 100, SHA256_BYTES = 32 };
 
 /* In the order in which they are listed, so that base layers cannot displace the files. */
 enum place_kind { PLACE_FILE, PLACE_DELETED, PLACE_INDEX, PLACE_LAYER, PLACE_KINDS };
@@ -36,8 +37,7 @@ struct remains { /* first in the search's memory, and then in the request's */
     int64_t total, unreadable;
     bool is_complete;
     int64_t oldest_ms; /* the first upload among the files */
-    int64_t manifest_ids[PARTS_MANIFESTS_MAX];
-    unsigned manifest_count;
+    unsigned file_count;
 };
 
 struct remains_search {
@@ -46,7 +46,7 @@ struct remains_search {
     struct meta_reader *reader;
     bool sees_all_repos;
     json_t *seen_digests;
-    unsigned file_count;
+    json_t *image_parts; /* objects with a path, which ends in the digest */
 };
 
 /* Takes `place`, which has no kind yet. */
@@ -96,37 +96,42 @@ static void on_copy(const struct content_copy *copy, void *arg)
     arena_release(&a);
 }
 
-static void manifest_note(struct remains *r, const struct scoped_file *file)
+static void copies_find(struct remains_search *s, const unsigned char sha256[SHA256_BYTES])
 {
-    if (!file->id || file->is_hidden || r->scope.kind == PURGE_REPOSITORY ||
-        !strstr(file->path, "/_manifests/"))
+    if (json_object_getn(s->seen_digests, (const char *)sha256, SHA256_BYTES))
         return;
-    if (r->manifest_count < PARTS_MANIFESTS_MAX)
-        r->manifest_ids[r->manifest_count++] = file->id;
-    else
-        r->is_complete = false;
+    json_object_setn_nocheck(s->seen_digests, (const char *)sha256, SHA256_BYTES, json_null());
+    content_copies_each(s->reader, sha256, on_copy, s);
 }
 
-/* An empty file has no content that could stay. */
 static bool on_file(const struct scoped_file *file, void *arg)
 {
     struct remains_search *s = arg;
     struct remains *r = &s->remains;
-    const char *digest = (const char *)file->sha256;
 
-    if (++s->file_count > FILES_CHECKED_MAX) {
+    if (++r->file_count > FILES_CHECKED_MAX) {
         r->is_complete = false;
         r->oldest_ms = 0;
         return false;
     }
     if (!file->is_hidden)
         r->oldest_ms = MIN(r->oldest_ms, file->created_ms);
-    manifest_note(r, file);
-    if (file->size == 0 || json_object_getn(s->seen_digests, digest, sizeof file->sha256))
-        return true;
-    json_object_setn_nocheck(s->seen_digests, digest, sizeof file->sha256, json_null());
-    content_copies_each(s->reader, file->sha256, on_copy, s);
+    if (file->size < 0 && strstr(file->path, "/_manifests/")) /* Nothing tells its shared layers any more. */
+        r->is_complete = false;
+    if (file->size != 0) /* An empty file has no content that could stay. */
+        copies_find(s, file->sha256);
     return true;
+}
+
+static void image_part_find(struct remains_search *s, const json_t *part)
+{
+    const char *hex = path_file_name(json_get_text(part, "path"));
+    unsigned char sha256[SHA256_BYTES];
+
+    if (strlen(hex) == 2 * sizeof sha256 && hex_decode(hex, strlen(hex), sha256))
+        copies_find(s, sha256);
+    else
+        s->remains.is_complete = false;
 }
 
 static void remains_find(struct search_job *j, struct meta_reader *reader)
@@ -140,13 +145,18 @@ static void remains_find(struct search_job *j, struct meta_reader *reader)
     job_repos_sort(j);
     sql_snapshot_begin(reader);
     purge_scope_each(reader, &j->arena, &r->scope, on_file, s);
+    json_array_foreach (s->image_parts, i, value)
+        image_part_find(s, value);
+    if (r->file_count == 0) { /* The files have expired, or were never kept. Backups may still have them. */
+        r->is_complete = false;
+        r->oldest_ms = 0;
+    }
     if (r->scope.kind != PURGE_REPOSITORY)
         json_array_foreach (purge_scope_indexes(reader, &j->arena, &r->scope), i, value)
             place_add(r, PLACE_INDEX,
                       json_pack("{s:s, s:O}", "repository", r->repository, "deletion", value));
-    if (s->file_count > 0)
-        json_array_foreach (backup_locations_since(reader, &j->arena, r->oldest_ms), i, value)
-            json_array_append_new(r->backups, json_pack("{s:s, s:O}", "kind", "backups", "storage", value));
+    json_array_foreach (backup_locations_since(reader, &j->arena, r->oldest_ms), i, value)
+        json_array_append_new(r->backups, json_pack("{s:s, s:O}", "kind", "backups", "storage", value));
     sql_snapshot_end(reader);
 }
 
@@ -181,40 +191,14 @@ static void remains_reply(struct http_request *req)
         json_array_extend(places, r->places[kind]);
     continuous_backup_add(r, worker_of(req));
     json_object_set_new(r->preview, "remains",
-                        json_pack("{s:o, s:I, s:I, s:b, s:O, s:o}", "items", places, "total",
-                                  (json_int_t)r->total, "unreadable", (json_int_t)r->unreadable, "complete",
-                                  r->is_complete, "backups", r->backups, "erased_within_seconds",
-                                  erased_within(worker_of(req))));
+                        json_pack("{s:i, s:o, s:I, s:I, s:b, s:O, s:o}", "checked_files", (int)r->file_count,
+                                  "items", places, "total", (json_int_t)r->total, "unreadable",
+                                  (json_int_t)r->unreadable, "complete", r->is_complete, "backups",
+                                  r->backups, "erased_within_seconds", erased_within(worker_of(req))));
     reply_json(req, 200, json_incref(r->preview));
 }
 
 /* --- layers that other images need --- */
-
-/* False: the error has been sent. */
-static bool layers_add(struct http_request *req, enum err e, const struct why *why,
-                       const struct shared_parts *found, enum place_kind kind)
-{
-    struct remains *r = req->context;
-    const json_t *need;
-    size_t i;
-
-    if (e != OK) {
-        reply_fail(req, e, why);
-        return false;
-    }
-    json_array_foreach (found->needs, i, need) {
-        const char *path = json_get_text(need, "path");
-        json_t *place = json_pack("{s:s, s:s, s:s}", "repository", r->repository, "name",
-                                  image_path_to_name(&req->arena, path), "path", path);
-        int64_t manifest_id = json_integer_value(json_object_get(need, "manifest_id"));
-        if (kind == PLACE_DELETED)
-            json_object_set_new(place, "deletion",
-                                json_integer(deleted_deletion_id(worker_of(req)->reader, manifest_id)));
-        place_add(r, kind, place);
-    }
-    r->is_complete = r->is_complete && !found->checked_id;
-    return true;
-}
 
 static const struct format *format_with_layers(struct http_request *req, const struct remains *r)
 {
@@ -227,23 +211,27 @@ static const struct format *format_with_layers(struct http_request *req, const s
 static void on_spared_layers(struct http_request *req, enum err e, const struct why *why,
                              const struct shared_parts *found)
 {
-    if (layers_add(req, e, why, found, PLACE_DELETED))
-        remains_reply(req);
-}
+    struct remains *r = req->context;
+    const json_t *need;
+    size_t i;
 
-static void on_used_layers(struct http_request *req, enum err e, const struct why *why,
-                           const struct shared_parts *found)
-{
-    const struct remains *r = req->context;
-    const struct format *format = format_with_layers(req, r);
-
-    if (!layers_add(req, e, why, found, PLACE_LAYER))
+    if (e != OK) {
+        reply_fail(req, e, why);
         return;
-    if (format && r->scope.kind == PURGE_DELETION)
-        shared_parts_find(req, r->scope.deletion_id, format, on_spared_layers);
-    else
-        remains_reply(req);
+    }
+    json_array_foreach (found->needs, i, need) {
+        const char *path = json_get_text(need, "path");
+        int64_t manifest_id = json_integer_value(json_object_get(need, "manifest_id"));
+        place_add(r, PLACE_DELETED,
+                  json_pack("{s:s, s:s, s:s, s:I}", "repository", r->repository, "name",
+                            image_path_to_name(&req->arena, path), "path", path, "deletion",
+                            (json_int_t)deleted_deletion_id(worker_of(req)->reader, manifest_id)));
+    }
+    r->is_complete = r->is_complete && !found->checked_id;
+    remains_reply(req);
 }
+
+/* --- the search --- */
 
 static json_t *json_keep(struct http_request *req, json_t *value)
 {
@@ -263,34 +251,54 @@ static void on_found(struct search_job *j)
     for (enum place_kind kind = 0; kind < PLACE_KINDS; kind++)
         json_keep(req, r->places[kind]);
     const struct format *format = format_with_layers(req, r);
-    if (format)
-        used_parts_find(req, r->scope.repo_id, r->manifest_ids, r->manifest_count, format, on_used_layers);
+    if (format && r->scope.kind == PURGE_DELETION)
+        shared_parts_find(req, r->scope.deletion_id, format, on_spared_layers);
     else
         remains_reply(req);
+}
+
+static void on_image_parts(struct http_request *req, enum err e, const struct why *why,
+                           const struct shared_parts *found)
+{
+    if (e != OK) {
+        reply_fail(req, e, why);
+        return;
+    }
+    const struct remains *begun = req->context;
+    struct search_job *j = search_job_within_reach(req);
+    if (!j)
+        return;
+    struct arena *a = &j->arena;
+    struct remains_search *s = j->arg = arena_alloc(a, sizeof *s);
+    *s = (struct remains_search){ .remains = { .scope = begun->scope,
+                                               .repository = arena_strdup(a, begun->repository),
+                                               .preview = json_in(a, json_deep_copy(begun->preview)),
+                                               .backups = json_in(a, json_array()),
+                                               .is_complete = !found->checked_id,
+                                               .oldest_ms = clock_wall_ms() },
+                                  .job = j,
+                                  .sees_all_repos = may_repo_any(principal_of(req), REPO_READ),
+                                  .seen_digests = json_in(a, json_object()),
+                                  .image_parts = json_in(a, json_deep_copy(found->needs)) };
+    s->remains.scope.path = arena_strdup_or_null(a, begun->scope.path);
+    for (enum place_kind kind = 0; kind < PLACE_KINDS; kind++)
+        s->remains.places[kind] = json_in(a, json_array());
+    search_job_start(j, req, remains_find, on_found);
 }
 
 void purge_preview_reply(struct http_request *req, const struct purge_scope *scope, const char *repository,
                          json_t *preview)
 {
-    struct search_job *j = search_job_within_reach(req);
+    struct arena *a = &req->arena;
+    struct remains begun = { .scope = *scope, .repository = repository, .preview = json_in(a, preview) };
+    const struct format *format = format_with_layers(req, &begun);
+    int64_t ids[PARTS_MANIFESTS_MAX];
 
-    if (!j) {
-        json_decref(preview);
-        return;
-    }
-    struct arena *a = &j->arena;
-    struct remains_search *s = j->arg = arena_alloc(a, sizeof *s);
-    *s = (struct remains_search){ .remains = { .scope = *scope,
-                                               .repository = arena_strdup(a, repository),
-                                               .preview = json_in(a, preview),
-                                               .backups = json_in(a, json_array()),
-                                               .is_complete = true,
-                                               .oldest_ms = clock_wall_ms() },
-                                  .job = j,
-                                  .sees_all_repos = may_repo_any(principal_of(req), REPO_READ),
-                                  .seen_digests = json_in(a, json_object()) };
-    s->remains.scope.path = arena_strdup_or_null(a, scope->path);
-    for (enum place_kind kind = 0; kind < PLACE_KINDS; kind++)
-        s->remains.places[kind] = json_in(a, json_array());
-    search_job_start(j, req, remains_find, on_found);
+    req->context = arena_memdup(a, &begun, sizeof begun);
+    if (format)
+        manifest_parts_find(req, ids,
+                            purge_scope_manifests(worker_of(req)->reader, a, scope, PARTS_MANIFESTS_MAX, ids),
+                            format, on_image_parts);
+    else
+        on_image_parts(req, OK, NULL, &(struct shared_parts){ 0 });
 }

@@ -2,17 +2,25 @@
 /* The leader's periodic work for purges: it orders erasures (pantera/meta/erasure.h), and removes the files
  * that a restore has left out from the restored indexes (pantera/meta/artifacts/purge.h).
  *
- *     repository_next → path_next ⇄ on_unlisted → on_indexes_dropped → purge.unlisted → repository_next */
+ *     repository_next → path_next → on_indexes_dropped → purge.unlisted → repository_next
+ *                           ⇅
+ *          on_unlisted, or on_collected for a layer */
 #include "api/repositories/purge.h"
+
+#include <string.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/format.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/purge.h"
+#include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/erasure.h"
 #include "pantera/packages/suite.h"
 #include "pantera/registry.h"
+#include "pantera/registry/parts.h"
+
+#define LAYERS_FOLDER "/_blobs/"
 
 /* One order serves all purges of a grace period. A clock that was set back must not delay it. */
 void erasure_order(struct periodic_run *run)
@@ -83,6 +91,27 @@ static void on_unlisted(struct http_request *req, enum err e, const struct why *
     loop_post(&u->run->worker->loop, &u->request_end);
 }
 
+static void on_collected(enum err e, const struct why *why, const struct parts_collected *sum, void *arg)
+{
+    struct unlisting *u = arg;
+
+    if (e != OK)
+        repository_fail(u, e, why);
+    periodic_continue(u->run, e == OK ? path_next : repository_next);
+}
+
+/* The restore has left this layer, because it could not read the manifests. It stays if one names it. */
+static void layer_collect(struct unlisting *u, const struct repo *repo, const char *path, int64_t modified_ms)
+{
+    const char *package = arena_strndup(&u->run->arena, path, (size_t)(strstr(path, LAYERS_FOLDER) - path));
+
+    parts_collect(u->run->worker, &(struct parts_order){ .repo = repo_ref_of(repo),
+                                                         .package = package,
+                                                         .unnamed_before_ms = modified_ms + 1,
+                                                         .done = on_collected,
+                                                         .arg = u });
+}
+
 static void path_next(struct periodic_run *run)
 {
     struct unlisting *u = run->state;
@@ -90,12 +119,15 @@ static void path_next(struct periodic_run *run)
     const struct repo *repo = registry_repo(w->registry, u->listing.repository);
     const char *path = json_string_value(json_array_get(u->listing.paths, u->next++));
     struct artifact_row row;
+    bool is_stored = path && artifact_get(w->reader, &run->arena, u->listing.repo_id, path, &row) == OK;
 
     if (!repo || repo->id != u->listing.repo_id) {
         repository_next(run);
     } else if (!path) {
         suite_drop_earlier(w, repo, on_indexes_dropped, u);
-    } else if (artifact_get(w->reader, &run->arena, repo->id, path, &row) == OK) { /* published again */
+    } else if (type_has_parts(repo->type) && strstr(path, LAYERS_FOLDER)) {
+        layer_collect(u, repo, path, is_stored ? row.modified_ms : 0);
+    } else if (is_stored) { /* published again */
         periodic_continue(run, path_next);
     } else {
         u->req = http_own_request(w->http, &u->listener, "purge");

@@ -10,7 +10,6 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
-#include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/deletion.h"
 #include "pantera/registry/restore.h"
 #include "pantera/registry/task.h"
@@ -19,8 +18,7 @@ enum { STEP_PARTS = 100, MANIFEST_BYTES_MAX = MIB(8) };
 
 struct search {
     struct request_task task;
-    int64_t deletion_id; /* The search is about the layers of this deletion, ... */
-    int64_t repo_id;     /* ... or else about those that this repository has. */
+    int64_t deletion_id; /* The search is about the layers of this deletion. 0: about all layers. */
     const struct format *format;
     shared_parts_cb *done;
     json_t *needs, *seen_paths;
@@ -57,11 +55,8 @@ static enum err manifest_look(int fd, struct why *why, void *arg)
 
 static bool is_wanted(struct search *s, const char *path)
 {
-    struct meta_reader *reader = s->task.worker->reader;
-
-    if (s->deletion_id)
-        return deletion_kept_part(reader, &s->task.arena, s->deletion_id, path, &(struct deletion_file){ 0 });
-    return artifact_get(reader, &s->task.arena, s->repo_id, path, &(struct artifact_row){ 0 }) == OK;
+    return !s->deletion_id || deletion_kept_part(s->task.worker->reader, &s->task.arena, s->deletion_id, path,
+                                                 &(struct deletion_file){ 0 });
 }
 
 static void need_note(struct search *s, const char *path)
@@ -92,7 +87,9 @@ static void on_looked(enum err e, const struct why *why, void *arg)
 
 static void manifest_next(struct search *s)
 {
-    while (s->task.req && s->read_count < s->count && json_array_size(s->needs) < STEP_PARTS) {
+    bool is_step_full = s->deletion_id && json_array_size(s->needs) >= STEP_PARTS;
+
+    while (s->task.req && s->read_count < s->count && !is_step_full) {
         s->manifest.id = s->manifest_ids[s->read_count++];
         s->mentioned = (struct format_needs){ 0 };
         if (deleted_get_row(s->task.worker->reader, &s->task.arena, s->manifest.id, &s->manifest) == OK) {
@@ -125,12 +122,11 @@ void shared_parts_find(struct http_request *req, int64_t deletion_id, const stru
     manifest_next(s);
 }
 
-void used_parts_find(struct http_request *req, int64_t repo_id, const int64_t *manifest_ids, unsigned count,
-                     const struct format *format, shared_parts_cb *done)
+void manifest_parts_find(struct http_request *req, const int64_t *manifest_ids, unsigned count,
+                         const struct format *format, shared_parts_cb *done)
 {
     struct search *s = search_new(req, format, done);
 
-    s->repo_id = repo_id;
     s->count = count;
     memcpy(s->manifest_ids, manifest_ids, count * sizeof *manifest_ids);
     manifest_next(s);

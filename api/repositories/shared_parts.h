@@ -22,9 +22,8 @@ typedef void shared_parts_cb(struct http_request *req, enum err e, const struct 
 /* Reads the next few manifests. Calls `done` once, unless the client disconnects. */
 void shared_parts_find(struct http_request *req, int64_t deletion_id, const struct format *format,
                        shared_parts_cb *done);
-/* The same for the parts of these deleted manifests that the repository still has, because stored images
- * need them. */
-void used_parts_find(struct http_request *req, int64_t repo_id, const int64_t *manifest_ids, unsigned count,
-                     const struct format *format, shared_parts_cb *done);
+/* The same for all parts of these deleted manifests, wherever they are now. It reads all of them at once. */
+void manifest_parts_find(struct http_request *req, const int64_t *manifest_ids, unsigned count,
+                         const struct format *format, shared_parts_cb *done);
 
 #endif

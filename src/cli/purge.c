@@ -72,7 +72,23 @@ static void places_print(struct cli *cli, const json_t *remains)
     json_array_foreach (backups, i, place)
         place_print(cli, backup_text(cli, place));
     if (!json_flag_at(remains, "complete"))
-        cli_print_line("The purge is too large to check all of its files, so other copies may remain.");
+        cli_print_line("Not everything could be checked, so other copies may remain.");
+}
+
+static void no_match_print(struct cli *cli, const json_t *remains)
+{
+    const json_t *backup;
+    size_t i;
+
+    puts("No deleted file matches, so no copies were searched for. A file that is still stored must be "
+         "deleted "
+         "first.");
+    if (json_array_size(json_object_get(remains, "backups")) == 0)
+        return;
+    puts("A file that has expired, or was never kept, leaves no record, so a restore would bring it back.\n"
+         "Keep it out with `pantera block add sha256:DIGEST`. It may remain in:");
+    json_array_foreach (json_object_get(remains, "backups"), i, backup)
+        place_print(cli, backup_text(cli, backup));
 }
 
 /* `remains` is NULL if the server is older than this command. */
@@ -80,6 +96,8 @@ static void remains_print(struct cli *cli, const json_t *remains)
 {
     if (!remains)
         cli_say("this server cannot tell where the content remains; upgrade it");
+    else if (!cli->json && number_at(remains, "checked_files") == 0)
+        no_match_print(cli, remains);
     else if (!cli->json)
         places_print(cli, remains);
 }
@@ -91,7 +109,7 @@ static void erasure_print(const json_t *remains)
     if (minutes > 0)
         printf("Storage and all running nodes erase their copies within %lld %s.\n", minutes,
                minutes == 1 ? "minute" : "minutes");
-    else if (remains)
+    else
         puts("Storage keeps its copies until you run `pantera backup allow-deletions`.");
 }
 
@@ -119,7 +137,8 @@ static int purge_run(struct cli *cli, const char *path, const json_t *body, json
     else
         printf("%s purged; the garbage collector will free %s\n", cli_files_text(cli, files),
                cli_size_text(&cli->arena, (double)freed_bytes));
-    erasure_print(remains);
+    if (number_at(remains, "checked_files") > 0)
+        erasure_print(remains);
     return CLI_OK;
 }
 

@@ -235,7 +235,7 @@ def test_a_new_export_of_a_hosted_repository_restores_it(place, tmp_path, name):
     gap.group, gap.name = gap.upstream, gap.kind.packages[0]
     for export in "first", "second":
         gap.export(export)
-        gap.take_in(export)
+        gap.take_in(export, "--include-purged")
         gap.offers("1.0.0", "1.1.0", "1.2.0")
         gap.delete(gap.inside, "1.0.0")
 

@@ -7,7 +7,7 @@ DELETION = {"id": int, "kind": str, "repository": str, "type": str, "state": str
             "bytes": int, "kept_files": int}
 PURGE = {"files": int, "freed_bytes": int, "more": bool}
 PREVIEW = {"files": int, "bytes": int, "more": bool, "remains": {
-    "items": list, "total": int, "unreadable": int, "complete": bool, "backups": list,
+    "checked_files": int, "items": list, "total": int, "unreadable": int, "complete": bool, "backups": list,
     "erased_within_seconds": (int, None)}}
 MISSING = "/deletions/999999999"
 

@@ -172,14 +172,29 @@ bool purged_listing_next(struct meta_reader *r, struct arena *a, int64_t after_r
     return true;
 }
 
+/* A collection only deletes the layer, which could be undone. */
+static void collected_layer_purge(struct txn *t, int64_t repo_id, const char *path)
+{
+    int64_t id = sql_number(t,
+                            "SELECT id FROM deleted_artifact WHERE repo_id = ? AND path = ? AND hidden & 1 "
+                            "AND instr(path, '/_blobs/') LIMIT 1",
+                            repo_id, path);
+
+    if (id)
+        deleted_drop(t, id, DELETION_FILE_PURGED);
+}
+
 enum err op_purge_unlisted(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
+    int64_t repo_id = arg_int(args, "repo_id", 0);
     const json_t *path;
     size_t i;
 
-    json_array_foreach (json_object_get(args, "paths"), i, path)
-        check(sql_run(t, "DELETE FROM purged_listing WHERE repo_id = ? AND path = ?",
-                      arg_int(args, "repo_id", 0), json_string_value(path)) == OK);
+    json_array_foreach (json_object_get(args, "paths"), i, path) {
+        collected_layer_purge(t, repo_id, json_string_value(path));
+        check(sql_run(t, "DELETE FROM purged_listing WHERE repo_id = ? AND path = ?", repo_id,
+                      json_string_value(path)) == OK);
+    }
     erasure_want(t);
     return OK;
 }

@@ -25,20 +25,24 @@ static struct sql *scope_bind(struct sql *q, struct arena *a, const struct purge
     return sql_with(q, scope->repo_id, path, below.from, below.to, deletion_id, more);
 }
 
-void purge_scope_each(struct meta_reader *r, struct arena *a, const struct purge_scope *scope,
-                      bool (*each)(const struct scoped_file *file, void *arg), void *arg)
-{
-    enum { ID, PATH, SHA256, SIZE, CREATED_MS, IS_HIDDEN };
-    struct sql *q = sql_read(r, "SELECT f.id, path, sha256, f.size, f.created_ms, hidden & 1 "
-                                "FROM (" DELETED_IN_SCOPE ") f CROSS JOIN blob b ON b.id = blob_id UNION ALL "
-                                "SELECT 0, path, sha256, f.size, f.created_ms, doc IS NULL FROM artifact f "
-                                "CROSS JOIN blob b ON b.id = blob_id WHERE ?6 AND repo_id = ?1");
-    bool goes_on = true;
+#define KEPT_FILES                                                                                           \
+    "SELECT path, sha256, f.size, f.created_ms, hidden & 1 "                                                 \
+    "FROM (" DELETED_IN_SCOPE ") f CROSS JOIN blob b ON b.id = blob_id UNION ALL "                           \
+    "SELECT path, sha256, f.size, f.created_ms, doc IS NULL FROM artifact f "                                \
+    "CROSS JOIN blob b ON b.id = blob_id WHERE ?6 AND repo_id = ?1"
+#define PURGED_FILES                                                                                         \
+    "SELECT path, sha256, -1, 0, is_part FROM purged_file WHERE repo_id = ?1 "                               \
+    "AND (path = ?2 OR (path >= ?3 AND path < ?4)) "                                                         \
+    "AND (?5 = 0 OR ?6 OR path IN (SELECT path FROM deletion_file WHERE deletion_id = ?5))"
 
-    scope_bind(q, a, scope, scope->kind == PURGE_REPOSITORY);
-    while (goes_on && sql_row(q)) {
-        struct scoped_file file = { .id = sql_int(q, ID),
-                                    .path = sql_str(q, PATH, NULL),
+/* Ends `q`. False: it has no rows. */
+static bool files_each(struct sql *q, bool (*each)(const struct scoped_file *file, void *arg), void *arg)
+{
+    enum { PATH, SHA256, SIZE, CREATED_MS, IS_HIDDEN };
+    bool has_rows = false;
+
+    for (bool goes_on = true; goes_on && sql_row(q); has_rows = true) {
+        struct scoped_file file = { .path = sql_str(q, PATH, NULL),
                                     .size = sql_int(q, SIZE),
                                     .created_ms = sql_int(q, CREATED_MS),
                                     .is_hidden = sql_int(q, IS_HIDDEN) != 0 };
@@ -46,6 +50,30 @@ void purge_scope_each(struct meta_reader *r, struct arena *a, const struct purge
         goes_on = each(&file, arg);
     }
     sql_end(q);
+    return has_rows;
+}
+
+void purge_scope_each(struct meta_reader *r, struct arena *a, const struct purge_scope *scope,
+                      bool (*each)(const struct scoped_file *file, void *arg), void *arg)
+{
+    bool is_whole = scope->kind == PURGE_REPOSITORY;
+
+    if (!files_each(scope_bind(sql_read(r, KEPT_FILES), a, scope, is_whole), each, arg))
+        files_each(scope_bind(sql_read(r, PURGED_FILES), a, scope, is_whole), each, arg);
+}
+
+unsigned purge_scope_manifests(struct meta_reader *r, struct arena *a, const struct purge_scope *scope,
+                               unsigned limit, int64_t *ret)
+{
+    struct sql *q = sql_read(r, "SELECT id FROM (" DELETED_IN_SCOPE ") WHERE instr(path, '/_manifests/') "
+                                "LIMIT ?6");
+    unsigned count = 0;
+
+    scope_bind(q, a, scope, limit);
+    while (sql_row(q))
+        ret[count++] = sql_int(q, 0);
+    sql_end(q);
+    return count;
 }
 
 static bool is_at_or_below(const char *path, const char *folder)
@@ -112,14 +140,16 @@ json_t *purge_scope_indexes(struct meta_reader *r, struct arena *a, const struct
     return ids;
 }
 
-/* A location's claim outlasts the list of jobs. Backups that the list has forgotten may be recent. */
+/* A location's claim outlasts the list of jobs. Backups that the list has forgotten may be recent.
+ * A restored cluster also has those of its predecessor. */
 json_t *backup_locations_since(struct meta_reader *r, struct arena *a, int64_t since_ms)
 {
     struct sql *q =
         sql_query(r,
                   "SELECT store FROM storage_claim WHERE subject = ?1 AND ifnull((SELECT "
                   "max(updated_ms) FROM job WHERE kind = 'backup' AND args ->> 'storage' = store), "
-                  "?2) >= ?2 ORDER BY store",
+                  "?2) >= ?2 UNION SELECT j.value FROM setting s, json_each(s.value, '$.stores') j "
+                  "WHERE name = '" RESTORED_FROM_SETTING "' AND updated_ms >= ?2 ORDER BY store",
                   (int64_t)CLAIM_BACKUPS, since_ms);
 
     return texts_read(q, a);

@@ -27,7 +27,8 @@
     "newest.purged_repository p CROSS JOIN " table " f ON f.repo_id = p.repo_id AND p.is_whole"
 
 /* A layer was purged because the images of the newest copy did not need it. That proves nothing if the
- * restored copy has an image of that name which the newest one has neither kept nor purged. */
+ * restored copy has an image of that name which the newest one has neither kept nor purged. Then only its
+ * manifest can tell, so the layer waits in purged_listing for a collection. */
 #define MANIFESTS_FOLDER "substr(f.path, 1, instr(f.path, '/_blobs/')) || '_manifests'"
 #define MAY_BE_NEEDED                                                                                        \
     "instr(f.path, '/_blobs/') AND EXISTS (SELECT 1 FROM artifact m WHERE m.repo_id = f.repo_id "            \
@@ -37,14 +38,19 @@
     "m.path)) "                                                                                              \
     "AND NOT EXISTS (SELECT 1 FROM purged_file n WHERE (n.repo_id, n.path) = (m.repo_id, m.path)))"
 
+#define RECORDED_FILES RECORDED("artifact")
+#define RECORDED_DELETED_FILES RECORDED("deleted_artifact")
+#define FILES_OF_REPOSITORIES OF_PURGED_REPOSITORY("artifact")
+#define DELETED_FILES_OF_REPOSITORIES OF_PURGED_REPOSITORY("deleted_artifact")
+#define REPOSITORY_STAYS "f.repo_id NOT IN (SELECT repo_id FROM newest.purged_repository WHERE is_whole)"
+
 #define FILES_FIND                                                                                           \
     "CREATE TEMP TABLE purged_again AS "                                                                     \
-    "SELECT f.repo_id, f.path, f.name, f.version, f.doc, true AS is_listed FROM " RECORDED(                  \
-        "artifact") " "                                                                                      \
-                    "WHERE NOT (" MAY_BE_NEEDED ") AND f.repo_id NOT IN "                                    \
-                    "(SELECT repo_id FROM newest.purged_repository WHERE is_whole) UNION ALL "               \
-                    "SELECT f.repo_id, f.path, f.name, f.version, f.doc, false FROM " OF_PURGED_REPOSITORY(  \
-                        "artifact")
+    "SELECT f.repo_id, f.path, f.name, f.version, f.doc, true AS is_listed FROM " RECORDED_FILES " "         \
+    "WHERE " REPOSITORY_STAYS " AND NOT (" MAY_BE_NEEDED ") UNION ALL "                                      \
+    "SELECT f.repo_id, f.path, f.name, f.version, f.doc, false FROM " FILES_OF_REPOSITORIES ";"              \
+    "INSERT OR IGNORE INTO purged_listing SELECT f.repo_id, f.path FROM " RECORDED_FILES " "                 \
+    "WHERE " REPOSITORY_STAYS " AND " MAY_BE_NEEDED
 
 #define VERSIONS                                                                                             \
     "SELECT DISTINCT r.name, " VERSION_TITLE " FROM purged_again a "                                         \
@@ -71,12 +77,9 @@ static void files_delete(struct txn *t)
 /* Purges what files_delete has just deleted, and what was already deleted at the restore point. */
 static void deleted_files_purge(struct txn *t)
 {
-    struct sql *q = sql_txn(t, "WITH found AS MATERIALIZED (SELECT f.id FROM " RECORDED(
-                                   "deleted_artifact") " "
-                                                       "WHERE NOT (" MAY_BE_NEEDED ") UNION "
-                                                       "SELECT f.id FROM " OF_PURGED_REPOSITORY(
-                                                           "deleted_artifact") ") "
-                                                                               "SELECT id FROM found");
+    struct sql *q = sql_txn(t, "WITH found AS MATERIALIZED (SELECT f.id FROM " RECORDED_DELETED_FILES " "
+                               "WHERE NOT (" MAY_BE_NEEDED ") UNION "
+                               "SELECT f.id FROM " DELETED_FILES_OF_REPOSITORIES ") SELECT id FROM found");
 
     while (sql_row(q)) {
         purge_record_deleted(t, sql_int(q, 0));

@@ -104,7 +104,8 @@ def test_a_purge_removes_the_objects(make_bench):
     bench.cli("repo", "purge", "folder", "--dry-run")
     assert usage(bench)[2] == 4
 
-    assert bench.cli.json("deletion", "purge", leak) == {"files": 1, "freed_bytes": len(b"password")}
+    purged = bench.cli.json("deletion", "purge", leak)
+    assert (purged["files"], purged["freed_bytes"]) == (1, len(b"password"))
     bench.cli("repo", "purge", "folder")
     bench.cli("deletion", "purge", str(Deletions(bench.admin, "gone").of_repository()))
     expect_objects(bench)

@@ -79,6 +79,8 @@ def test_the_command_lists_files_deletions_and_backups(site):
     for command in ("repo", "purge", "files", "--dry-run"), ("deletion", "purge", "3", "--dry-run"), (
             "deletion", "purge", "3"):
         assert {line for line in site.run(*command).splitlines() if line.startswith("  ")} == expected
+    for repeated in ("deletion", "purge", "3"), ("repo", "purge", "files", "env"):
+        assert {line for line in site.run(*repeated).splitlines() if line.startswith("  ")} == expected
     assert all(serves(site.admin, path) for path in ("/files/copy", "/staging/a"))
     site.run("deletion", "undo", "1")
     assert serves(site.admin, "/staging/b")
@@ -92,6 +94,15 @@ def test_a_sole_copy_and_the_continuous_backup(make_node):
     said = admin_cli(node)("repo", "purge", "files")
     assert "the continuous backup in 'default' (only descriptions and readmes), until" in said
     assert "erase their copies within 21 minutes" in said
+
+
+def test_a_file_that_was_not_kept_gets_no_all_clear(site):
+    site.put_repository("unkept", "file", keep_deleted="0d")
+    site.admin.put("/unkept/env", SECRET)
+    site.back_up()
+    delete(site.admin, "/unkept/env")
+    said = site.run("repo", "purge", "unkept", "env")
+    assert "No deleted file matches" in said and "the backups in 'backups'" in said and "erase" not in said
 
 
 def test_unreadable_places_are_only_counted(site):
@@ -137,6 +148,17 @@ def test_tags_and_shared_layers_are_listed(make_node, tmp_path):
                                       ("deleted", "images", layer(sha(b"older")[7:]))}
 
 
+def test_shared_layers_are_found_wherever_they_are(make_node, tmp_path):
+    site, layer = ImageSite([make_node()], tmp_path, "images", "prod"), f"_blobs/sha256/{DIGEST[7:]}"
+    builds = [site.push("images/app", image_of(name, SECRET)) for name in ("first", "second")]
+    site.push("prod/web", image_of("web", SECRET), "1")
+    site.delete("images/app", sha(builds[0].data))
+    in_prod = "layer", "prod", f"web/{layer}"
+    assert places(site.client, 1) == {("layer", "images", f"app/{layer}"), in_prod}
+    site.delete("images/app", sha(builds[1].data))
+    assert places(site.client, 1) == {("deleted", "images", f"app/{layer}"), in_prod}
+
+
 def test_affected_takes_a_digest(site):
     site.put_repository("staging", "file")
     for path in "/files/env", "/staging/stored", "/staging/deleted":
@@ -180,18 +202,28 @@ def test_layers_that_are_not_collected_yet_are_purged(make_node, tmp_path, whole
     site.pull("images/app", "clean")
 
 
-def test_an_import_keeps_other_images_with_a_purged_layer(site, tmp_path):
+@pytest.mark.parametrize("way", ["import", "restore"])
+def test_only_another_image_brings_a_purged_layer_back(site, make_node, tmp_path, way):
     images = ImageSite([site.node], tmp_path, "images")
     clean = images.push("images/app", image_of("clean", b"base"), "clean")
     leaked = images.push("images/app", image_of("leaked", b"base", SECRET), "leaked")
     site.run("export", "images", str(tmp_path / "export"))
+    backup = site.back_up()
     images.delete("images/app", sha(clean.data))
     site.run("repo", "edit", "images", "--set", "keep_deleted=0d")
     wait_until("the expiry", lambda: not Deletions(site.admin, "images").kept())
     site.run("repo", "edit", "images", "--set", "keep_deleted=1d")
     images.delete("images/app", sha(leaked.data))
     site.run("repo", "purge", "images")
-    site.run("import", str(tmp_path / "export"), "images", code=FAILED)
+    if way == "import":
+        site.run("import", str(tmp_path / "export"), "images", code=FAILED)
+    else:
+        site.back_up()
+        restored = BackupSite(make_node(), site.backups)
+        restored.restore(site, backup)
+        images = ImageSite([restored.node], tmp_path)
+        wait_until("the collection", lambda: not images.select("SELECT 1 FROM purged_listing"))
+        assert not images.select(f"SELECT 1 FROM deleted_artifact WHERE path LIKE '%{DIGEST[7:]}'")
     images.pull("images/app", "clean")
     assert not images.has("images/app", "blobs", DIGEST)
     assert not images.has("images/app", "manifests", "leaked")

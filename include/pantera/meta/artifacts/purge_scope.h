@@ -18,16 +18,19 @@ struct purge_scope {
 };
 
 struct scoped_file {
-    int64_t id; /* of its row among the deleted files; 0 for a file of a deleted repository */
     const char *path;
     unsigned char sha256[32];
-    int64_t size, created_ms;
-    bool is_hidden; /* a layer, or an index */
+    int64_t size, created_ms; /* -1 and 0 if the file has been purged already */
+    bool is_hidden;           /* a layer, or an index */
 };
 
-/* Calls `each` until it returns false. The path is valid during the callback. */
+/* Calls `each` until it returns false. The path is valid during the callback. If the scope has no files left,
+ * it gets those that have been purged there, because people repeat a purge to check it. */
 void purge_scope_each(struct meta_reader *r, struct arena *a, const struct purge_scope *scope,
                       bool (*each)(const struct scoped_file *file, void *arg), void *arg);
+/* Writes the ids of up to `limit` deleted manifests to `ret`, and returns their number. */
+unsigned purge_scope_manifests(struct meta_reader *r, struct arena *a, const struct purge_scope *scope,
+                               unsigned limit, int64_t *ret);
 bool purge_scope_has(const struct purge_scope *scope, const struct content_copy *copy);
 
 /* The paths of the scope's manifests whose layers have not been collected yet. */
