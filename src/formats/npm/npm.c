@@ -114,6 +114,13 @@ static void handle_package(struct http_request *req, const struct repo *repo, co
     }
 }
 
+/* npm ignores the body of a 401. Any path can be the name of a package, so the target does not matter. */
+static void npm_refused(struct http_request *req, enum err e)
+{
+    if (e == ERR_UNAUTHORIZED && req->record.token_problem)
+        http_set_header(req, "npm-notice", req->record.token_problem);
+}
+
 static void npm_handle(struct http_request *req, const struct repo *repo, const char *path)
 {
     const char *notice = suspension_notice(req);
@@ -190,4 +197,5 @@ const struct format npm_format = {
     .import_digests = DIGEST_SHA1 | DIGEST_SHA512,
     .import_places = true,
     .hide_secrets = npm_hide_token,
+    .refused = npm_refused,
 };

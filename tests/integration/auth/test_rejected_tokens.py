@@ -50,6 +50,7 @@ def test_every_format_says_why(bench, ended, kind):
         for form, headers in HEADERS.items():
             response = Client(bench.node).repo("GET", path, None, headers(token))
             assert response.status == 401 and reason.encode() in response.body, (form, response)
+            assert reason in response.headers["npm-notice"], form
 
 
 @pytest.mark.parametrize(
