@@ -186,8 +186,21 @@ static void erase(struct http_request *req, json_t *body)
             NULL);
 }
 
+/* Only pakx gives users tokens without a signature. Their id is the SHA-256 of their text. */
+static bool is_from_other_client(const struct principal *p)
+{
+    enum { SHA256_HEX_DIGITS = 64 };
+
+    return p->is_for_packages && !(p->token_id && strlen(p->token_id) == SHA256_HEX_DIGITS);
+}
+
 void pakx_erase(struct http_request *req, const struct repo *repo, const char *const *values)
 {
     (void)repo, (void)values;
-    pakx_body(req, erase);
+    if (is_from_other_client(req->principal))
+        reply_fail_text(
+            req, ERR_FORBIDDEN,
+            "a token from another package client cannot delete the account. Run `pakx login` first");
+    else
+        pakx_body(req, erase);
 }

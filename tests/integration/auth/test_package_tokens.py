@@ -120,6 +120,13 @@ def test_they_work_for_packages_but_make_no_lasting_token(server, tokens, login)
     assert b"only works for packages" in client.api("GET", "/users").body
 
 
+def test_only_those_of_pakx_can_ask_pakx_to_delete_the_account(server, tokens):
+    """The request lacks its confirmation, so a caller who is allowed to send it gets 400."""
+    for login, status in (("npm login", 403), ("conan with a password", 403), ("pakx login", 400)):
+        response = Client(server.node, token=tokens[login]).repo("POST", "/open-pakx/api/v1/me/delete", b"{}")
+        assert response.status == status, (login, response)
+
+
 def test_three_nodes_agree_and_lists_show_the_limit(cluster):
     first = cluster.nodes[0]
     first.admin().must("PUT", "/repositories/open-npm", {"repo": {"type": "npm", "storage": "default"}})
