@@ -5,6 +5,7 @@
 #include "api/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/meta/accounts/provider.h"
 #include "pantera/meta/accounts/token.h"
 
 struct token_lookup {
@@ -36,11 +37,15 @@ static void lookup_start(struct http_request *req, void (*run)(struct search_job
     search_job_start(j, req, run, then);
 }
 
-static const char *token_state(const struct token *token)
+static const char *token_state(struct meta_reader *r, const char *owner, const struct token *token)
 {
+    int64_t now_ms = clock_wall_ms(), due_ms = sign_in_deadline_of(r, owner).due_ms;
+
     if (token->revoked)
         return "revoked";
-    return token->expires_ms && token->expires_ms <= clock_wall_ms() ? "expired" : "valid";
+    if (token->expires_ms && token->expires_ms <= now_ms)
+        return "expired";
+    return due_ms && due_ms <= now_ms ? "suspended" : "valid";
 }
 
 static void token_describe(struct search_job *j, struct meta_reader *r)
@@ -55,11 +60,12 @@ static void token_describe(struct search_job *j, struct meta_reader *r)
     if (j->err != OK)
         return;
     (void)token_use_get(r, a, owner, token.id, &use);
-    lookup->response = json_in(
-        a, json_pack("{s:s, s:s, s:s, s:s, s:s, s:s*, s:o, s:o, s:o}", "id", token.id, "user", owner, "type",
-                     token.type, "label", token.label ? token.label : "", "state", token_state(&token),
-                     "scope", use.scope, "created_at", api_time(token.created_ms), "expires_at",
-                     api_time(token.expires_ms), "last_used_at", api_time(use.used_ms)));
+    lookup->response =
+        json_in(a, json_pack("{s:s, s:s, s:s, s:s, s:s, s:s*, s:o, s:o, s:o}", "id", token.id, "user", owner,
+                             "type", token.type, "label", token.label ? token.label : "", "state",
+                             token_state(r, owner, &token), "scope", use.scope, "created_at",
+                             api_time(token.created_ms), "expires_at", api_time(token.expires_ms),
+                             "last_used_at", api_time(use.used_ms)));
 }
 
 void token_lookup_get(struct http_request *req)

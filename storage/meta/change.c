@@ -49,6 +49,7 @@ static const struct watched {
     { "cooldown_seen", GEN_COOLDOWN, INT_AND_TEXT },
     { "auth_provider", GEN_POLICY, WHOLE },
     { "last_sign_in", GEN_USER, FIRST_TEXT },
+    { "kept_sign_in_deadline", GEN_USER, FIRST_TEXT },
     { "reauthentication_start", GEN_POLICY, WHOLE },
     { "user_mfa", GEN_USER, FIRST_TEXT },
     { "upstream", GEN_UPSTREAM, INT_AND_TEXT },

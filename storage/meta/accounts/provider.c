@@ -268,7 +268,7 @@ enum err op_provider_delete(struct txn *t, const json_t *args, json_t **ret_resu
     enum err e = row_read(t, args, &row, why);
     if (e)
         return e;
-    suspended_tokens_end(t, row.type);
+    sign_in_deadlines_keep(t, row.type);
     dormant_grants_drop(t, HOLDER_PROVIDER, row.type);
     e = sql_do(t, "DELETE FROM auth_provider WHERE id = ?", "i", row.id);
     if (!e)

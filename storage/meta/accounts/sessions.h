@@ -32,8 +32,8 @@ enum err revocation_refuses(struct txn *t, const json_t *envelope, struct why *w
 /* Records a sign-in, and enables or disables the account as the person's SCIM records say. */
 void sign_in_record(struct txn *t, const char *user, const char *provider, const char *external_id);
 void sign_ins_forget(struct txn *t, const char *user); /* the user was deleted */
-/* Call it before deleting a provider, which would otherwise end the suspension of its users. */
-void suspended_tokens_end(struct txn *t, const char *provider);
+/* Call it before deleting a provider, so that its users keep their deadlines. Revokes suspended tokens. */
+void sign_in_deadlines_keep(struct txn *t, const char *provider);
 
 /* --- trust.c --- */
 bool is_service_account(struct txn *t, const char *name);

@@ -11,13 +11,18 @@
 
 #define PERIOD "p.config ->> '$.\"reauthenticate-after\"'"
 /* A user with a local password does not need the provider to sign in. */
-#define DEPENDS_ON_PROVIDER "(u.provider <> 'local' OR u.password IS NULL) AND " IS_LINKED_TO("p.type")
+#define HAS_NO_PASSWORD "(u.provider <> 'local' OR u.password IS NULL)"
+#define DEPENDS_ON_PROVIDER HAS_NO_PASSWORD " AND " IS_LINKED_TO("p.type")
+#define HAD_PERIOD_BEFORE_UPGRADE                                                                            \
+    "EXISTS (SELECT 1 FROM reauthentication_start s, json_each(s.limited_providers) l "                      \
+    "WHERE l.value = p.type AND p.created_ms <= s.time_ms)"
 
 #define DEFAULT_PERIOD_MS (30LL * 24 * 3600 * 1000)
 
 /* What the providers of one user say. */
 struct periods {
     bool is_chosen;      /* One of them has the setting, so the default does not apply. */
+    bool was_limited;    /* One of them had a period before the upgrade, so the user needs no extra time. */
     bool has_directory;  /* Its sync disables users who have left, so they need no default. */
     int64_t shortest_ms; /* of the settings; 0: none limits the tokens */
     int64_t added_ms;    /* when the newest OpenID provider was added; 0: the user has none */
@@ -26,11 +31,12 @@ struct periods {
 static struct periods periods_of(struct meta_reader *r, const char *user)
 {
     struct periods periods = { 0 };
-    struct sql *q = sql_query(r,
-                              "SELECT " PERIOD ", p.type = 'ldap', p.enabled, p.created_ms "
-                              "FROM user u, auth_provider p "
-                              "WHERE u.name = ? AND p.type <> 'local' AND " DEPENDS_ON_PROVIDER,
-                              user);
+    struct sql *q =
+        sql_query(r,
+                  "SELECT " PERIOD ", p.type = 'ldap', p.enabled, p.created_ms, " HAD_PERIOD_BEFORE_UPGRADE
+                  " FROM user u, auth_provider p "
+                  "WHERE u.name = ? AND p.type <> 'local' AND " DEPENDS_ON_PROVIDER,
+                  user);
 
     while (sql_row(q)) {
         const char *text = sql_str(q, 0, NULL);
@@ -42,6 +48,8 @@ static struct periods periods_of(struct meta_reader *r, const char *user)
         }
         if (sql_int(q, 3) > periods.added_ms)
             periods.added_ms = sql_int(q, 3);
+        if (sql_int(q, 4))
+            periods.was_limited = true;
         if (!text)
             continue;
         periods.is_chosen = true;
@@ -68,29 +76,61 @@ static struct sign_in_deadline deadline_after(struct meta_reader *r, const char 
                                       .notice_ms = start_ms + period_ms - period_ms / 4 };
 }
 
+/* What sign_in_deadlines_keep has stored for the user, or zeros. */
+static struct sign_in_deadline kept_deadline(struct meta_reader *r, const char *user)
+{
+    struct sign_in_deadline kept = { 0 };
+    struct sql *q = sql_query(r,
+                              "SELECT k.due_ms, k.notice_ms FROM kept_sign_in_deadline k "
+                              "JOIN user u ON u.name = k.user WHERE k.user = ? AND " HAS_NO_PASSWORD,
+                              user);
+
+    if (sql_row(q))
+        kept = (struct sign_in_deadline){ .due_ms = sql_int(q, 0), .notice_ms = sql_int(q, 1) };
+    sql_end(q);
+    return kept;
+}
+
+/* The default counts from the upgrade or the provider's creation at the earliest. So does any longer period,
+ * which must not bring the deadline forward. An operator who chooses a shorter one wants it now. */
+static int64_t earliest_start_ms(struct meta_reader *r, const struct periods *periods, int64_t period_ms)
+{
+    if (periods->was_limited || period_ms < DEFAULT_PERIOD_MS)
+        return 0;
+    return sql_number(r, "SELECT max(time_ms, ?) FROM reauthentication_start", periods->added_ms);
+}
+
 struct sign_in_deadline sign_in_deadline_of(struct meta_reader *r, const char *user)
 {
     const struct sign_in_deadline never = { 0 };
     struct periods periods = periods_of(r, user);
 
-    if (periods.shortest_ms)
-        return deadline_after(r, user, 0, periods.shortest_ms);
-    if (periods.is_chosen || periods.has_directory || !periods.added_ms)
+    if (!periods.shortest_ms && (periods.is_chosen || periods.has_directory))
         return never;
-    int64_t earliest_ms =
-        sql_number(r, "SELECT max(time_ms, ?) FROM reauthentication_start", periods.added_ms);
-    return earliest_ms ? deadline_after(r, user, earliest_ms, DEFAULT_PERIOD_MS) : never;
+    struct sign_in_deadline kept = kept_deadline(r, user);
+    bool has_default = periods.added_ms && sql_number(r, "SELECT count(*) FROM reauthentication_start");
+    if (!periods.shortest_ms && !has_default)
+        return kept;
+
+    int64_t period_ms = periods.shortest_ms ? periods.shortest_ms : DEFAULT_PERIOD_MS;
+    struct sign_in_deadline deadline =
+        deadline_after(r, user, earliest_start_ms(r, &periods, period_ms), period_ms);
+    /* Adding the provider again must not revive the tokens of someone who has left. */
+    return kept.due_ms && kept.due_ms < deadline.due_ms ? kept : deadline;
 }
 
-/* `provider` NULL: of any provider. */
+/* `provider` NULL: of any provider, even a deleted one. */
 static json_t *dependent_users(struct meta_reader *r, struct arena *a, const char *provider)
 {
     json_t *users = json_in(a, json_array());
-    struct sql *q = sql_query(r,
-                              "SELECT DISTINCT u.name FROM auth_provider p CROSS JOIN user u "
-                              "WHERE p.type = ifnull(?, p.type) AND p.type NOT IN ('local', 'ldap') "
-                              "AND u.enabled AND " DEPENDS_ON_PROVIDER,
-                              provider);
+    struct sql *q =
+        sql_query(r,
+                  "SELECT u.name FROM auth_provider p CROSS JOIN user u "
+                  "WHERE p.type = ifnull(?1, p.type) AND p.type NOT IN ('local', 'ldap') "
+                  "AND u.enabled AND " DEPENDS_ON_PROVIDER
+                  " UNION SELECT u.name FROM kept_sign_in_deadline k JOIN user u ON u.name = k.user "
+                  "WHERE ?1 IS NULL AND u.enabled",
+                  provider);
 
     while (sql_row(q))
         json_array_append_new(users, json_string(sql_str(q, 0, NULL)));
@@ -103,15 +143,27 @@ json_t *provider_dependent_users(struct meta_reader *r, struct arena *a)
     return dependent_users(r, a, NULL);
 }
 
-void suspended_tokens_end(struct txn *t, const char *provider)
+static void kept_deadline_forget(struct txn *t, const char *user)
+{
+    check(sql_run(t, "DELETE FROM kept_sign_in_deadline WHERE user = ?", user) == OK);
+}
+
+void sign_in_deadlines_keep(struct txn *t, const char *provider)
 {
     json_t *users = dependent_users(txn_reader(t), txn_arena(t), provider), *user;
     size_t i;
 
     json_array_foreach (users, i, user) {
-        int64_t due_ms = sign_in_deadline_of(txn_reader(t), json_string_value(user)).due_ms;
-        if (due_ms && due_ms <= txn_now(t))
-            check(sessions_end(t, json_string_value(user), NULL) == OK);
+        const char *name = json_string_value(user);
+        struct sign_in_deadline deadline = sign_in_deadline_of(txn_reader(t), name);
+
+        kept_deadline_forget(t, name);
+        if (!deadline.due_ms)
+            continue;
+        if (deadline.due_ms <= txn_now(t))
+            check(sessions_end(t, name, NULL) == OK);
+        check(sql_run(t, "INSERT INTO kept_sign_in_deadline (user, due_ms, notice_ms) VALUES (?, ?, ?)", name,
+                      deadline.due_ms, deadline.notice_ms) == OK);
     }
 }
 
@@ -121,6 +173,7 @@ void sign_in_record(struct txn *t, const char *user, const char *provider, const
                   "INSERT INTO last_sign_in (user, provider, time_ms, external_id) VALUES (?1, ?2, ?3, ?4) "
                   "ON CONFLICT DO UPDATE SET time_ms = ?3, external_id = ?4",
                   user, provider, txn_now(t), external_id) == OK);
+    kept_deadline_forget(t, user);
     scim_signed_in(t, user, provider, external_id);
 }
 
@@ -128,5 +181,6 @@ void sign_ins_forget(struct txn *t, const char *user)
 {
     check(sql_run(t, "DELETE FROM last_sign_in WHERE user = ?", user) == OK);
     check(sql_run(t, "UPDATE scim_user SET user = NULL WHERE user = ?", user) == OK);
+    kept_deadline_forget(t, user);
     scim_deactivation_forget(t, user);
 }

@@ -71,6 +71,8 @@ def test_tokens_are_announced_suspended_and_revived(make_cluster, stack, tmp_pat
 
     clock.set("+31d")
     assert all(b"suspended" in ada.at(node).get("/files/a", 401).body for node in nodes)
+    assert "suspended" in ada.get("/npms/a", 401).headers["npm-notice"]
+    assert admin_cli(nodes[2]).json("token", "show", token["id"])["state"] == "suspended"
     local.get("/files/a")
     assert [(row["user"], row["suspended"]) for row in admin_cli(nodes[2]).json("token", "suspensions")] == [
         ("ada", True)
@@ -83,3 +85,25 @@ def test_tokens_are_announced_suspended_and_revived(make_cluster, stack, tmp_pat
     company.days_ahead = 31
     company.sign_in(Person("ada", "ada"))
     assert all("Warning" not in ada.at(node).get("/files/a").headers for node in nodes)
+
+
+def test_users_keep_their_deadline_when_the_provider_is_deleted(make_node, stack, tmp_path):
+    clock = Clock(tmp_path)
+    node = make_node({}, clock.env)
+    company = stack.enter_context(company_at(node))
+    ada, admin = hire(company, "ada"), node.client()
+    configure(node, "40d")
+    (oidc,) = [row for row in admin.must("GET", "/auth-providers")["providers"] if row["type"] == "oidc"]
+    admin.must("DELETE", f"/auth-providers/{oidc['id']}")
+
+    for days, status in ((39, 200), (41, 401)):
+        clock.set(f"+{days}d")
+        assert ada.api("GET", "/auth/me").status == status, days
+        assert [row["user"] for row in admin_cli(node).json("token", "suspensions")] == ["ada"]
+
+    config = oidc["config"] | {"client-secret": "secret"}
+    admin.must("POST", "/auth-providers", {"type": "oidc", "config": config})
+    assert ada.api("GET", "/auth/me").status == 401
+    company.days_ahead = 41
+    company.sign_in(Person("ada", "ada"))
+    ada.must("GET", "/auth/me")
