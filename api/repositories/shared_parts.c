@@ -21,7 +21,7 @@ struct search {
     int64_t deletion_id; /* The search is about the layers of this deletion. 0: about all layers. */
     const struct format *format;
     shared_parts_cb *done;
-    json_t *needs, *seen_paths;
+    json_t *needs, *noted_paths;
 
     int64_t manifest_ids[PARTS_MANIFESTS_MAX];
     unsigned count, read_count;
@@ -53,20 +53,24 @@ static enum err manifest_look(int fd, struct why *why, void *arg)
     return e;
 }
 
-static bool is_wanted(struct search *s, const char *path)
+/* A manifest that is only mentioned, as an image is by its signature, is not needed. */
+static bool is_wanted(struct search *s, const char *path, bool is_own)
 {
-    return !s->deletion_id || deletion_kept_part(s->task.worker->reader, &s->task.arena, s->deletion_id, path,
-                                                 &(struct deletion_file){ 0 });
+    struct deletion_file part;
+
+    if (!s->deletion_id)
+        return is_own;
+    return deletion_kept_part(s->task.worker->reader, &s->task.arena, s->deletion_id, path, &part) &&
+           (is_own || part.role == DELETION_PART);
 }
 
-static void need_note(struct search *s, const char *path)
+static void need_note(struct search *s, const char *path, bool is_own)
 {
-    if (json_object_get(s->seen_paths, path))
+    if (json_object_get(s->noted_paths, path) || !is_wanted(s, path, is_own))
         return;
-    json_object_set_new(s->seen_paths, path, json_true());
-    if (is_wanted(s, path))
-        json_array_append_new(
-            s->needs, json_pack("{s:I, s:s}", "manifest_id", (json_int_t)s->manifest.id, "path", path));
+    json_object_set_new(s->noted_paths, path, json_true());
+    json_array_append_new(s->needs,
+                          json_pack("{s:I, s:s}", "manifest_id", (json_int_t)s->manifest.id, "path", path));
 }
 
 static void manifest_next(struct search *s);
@@ -80,8 +84,10 @@ static void on_looked(enum err e, const struct why *why, void *arg)
         search_end(s, e, why);
         return;
     }
+    for (unsigned i = 0; i < s->mentioned.own_count; i++)
+        need_note(s, s->mentioned.own_paths[i], true);
     for (unsigned i = 0; i < s->mentioned.count; i++)
-        need_note(s, s->mentioned.paths[i]);
+        need_note(s, s->mentioned.paths[i], false);
     manifest_next(s);
 }
 
@@ -107,7 +113,7 @@ static struct search *search_new(struct http_request *req, const struct format *
     s->format = format;
     s->done = done;
     s->needs = json_in(&s->task.arena, json_array());
-    s->seen_paths = json_in(&s->task.arena, json_object());
+    s->noted_paths = json_in(&s->task.arena, json_object());
     return s;
 }
 

@@ -44,8 +44,8 @@ export async function renameDialog(name, reader) {
   const grants = await get(path);
   const lines = holderLines(grants);
   const effect = grants.grants_follow ? t('rename.warning') : t('rename.held');
-  const warning = notice(
-      'info', h('p', null, effect), h('ul', null, lines.map((line) => h('li', null, line))));
+  const warning =
+      notice('info', h('p', null, effect), h('ul', null, lines.map((line) => h('li', null, line))));
   formDialog(
       {
         title: t('rename'),

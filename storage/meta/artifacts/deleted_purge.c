@@ -187,8 +187,9 @@ enum err op_deleted_sweep(struct txn *t, const json_t *args, json_t **ret_result
 
 /* --- on request --- */
 
-/* Moves a layer from the deletion `id` to that of a deleted manifest, unless either has changed meanwhile. */
-static void part_hand_over(struct txn *t, int64_t id, int64_t manifest_id, const char *path)
+/* Moves a part from the deletion `id` to that of a deleted manifest, unless either has changed meanwhile.
+ * True: it has moved a platform's manifest, which needs parts of its own. */
+static bool part_hand_over(struct txn *t, int64_t id, int64_t manifest_id, const char *path)
 {
     struct deletion_file part;
     struct deletion heir;
@@ -198,7 +199,7 @@ static void part_hand_over(struct txn *t, int64_t id, int64_t manifest_id, const
         strcmp(heir.state, DELETION_KEPT) != 0 ||
         deletion_kept_part(txn_reader(t), txn_arena(t), heir.id, path, &part) ||
         !deletion_kept_part(txn_reader(t), txn_arena(t), id, path, &part))
-        return;
+        return false;
     store_count_deleted(t, part.id, -1);
     deletion_file_settle(t, id, part.id, DELETION_FILE_PURGED);
     check(sql_run(t, "DELETE FROM deletion_file WHERE deletion_id = ? AND file_id = ?", id, part.id) == OK);
@@ -209,17 +210,19 @@ static void part_hand_over(struct txn *t, int64_t id, int64_t manifest_id, const
                   manifest_id, part.id) == OK);
     deletion_file_add(t, heir.id, heir.type, &part);
     store_count_deleted(t, part.id, 1);
+    return part.role == DELETION_VISIBLE;
 }
 
 /* True: more manifests must be read before the purge can begin. */
 static bool needed_parts_spare(struct txn *t, int64_t id, const json_t *args)
 {
+    int64_t checked_id = arg_int(args, "checked_id", 0);
     const json_t *need;
     size_t i;
 
     json_array_foreach (json_object_get(args, "needs"), i, need)
-        part_hand_over(t, id, arg_int(need, "manifest_id", 0), json_get_text(need, "path"));
-    int64_t checked_id = arg_int(args, "checked_id", 0);
+        if (part_hand_over(t, id, arg_int(need, "manifest_id", 0), json_get_text(need, "path")))
+            checked_id = INT64_MAX; /* The reading starts again, and now includes that manifest. */
     if (checked_id)
         check(sql_run(t, "UPDATE deletion SET checked_id = ? WHERE id = ?", checked_id, id) == OK);
     return checked_id != 0;

@@ -163,8 +163,8 @@ bool deletion_unit_ends_with(struct meta_reader *r, int64_t id, const struct del
 bool deletion_kept_part(struct meta_reader *r, struct arena *a, int64_t id, const char *path,
                         struct deletion_file *ret)
 {
-    struct sql *q = sql_query(r, SELECT_FILES(BY_UNIT) "unit = ? AND role = ? AND state = ?", id, path,
-                              (int64_t)DELETION_PART, (int64_t)DELETION_FILE_KEPT);
+    struct sql *q = sql_query(r, SELECT_FILES(BY_UNIT) "unit = ? AND role <> ? AND state = ?", id, path,
+                              (int64_t)DELETION_INDEX, (int64_t)DELETION_FILE_KEPT);
     bool found = sql_row(q);
 
     if (found)

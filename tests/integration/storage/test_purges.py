@@ -11,7 +11,7 @@ import pytest
 from backup_site import QUICK_GC, BackupSite
 from command_line import FAILED, admin_cli
 from deletions import Deletions
-from image_site import ImageSite, image_of
+from image_site import ImageSite, image_of, index_of
 from npm_kit import document, tgz
 from oci import sha
 from pantera import Client, wait_until
@@ -200,6 +200,21 @@ def test_layers_that_are_not_collected_yet_are_purged(make_node, tmp_path, whole
     assert not site.has("images/app", "blobs", DIGEST)
     assert not select(node, "SELECT 1 FROM blob WHERE sha256 = ?", hashlib.sha256(SECRET).digest())
     site.pull("images/app", "clean")
+
+
+def test_a_shared_platform_stays_with_the_other_deleted_image(make_node, tmp_path):
+    site = ImageSite([make_node()], tmp_path, "images")
+    shared = site.push("images/app", image_of("shared", b"base"))
+    leaked = site.push("images/app", image_of("leaked", SECRET))
+    indexes = [site.push("images/app", index) for index in (index_of(shared), index_of(shared, leaked))]
+    for index in indexes:
+        site.delete("images/app", sha(index.data))
+    assert ("deleted", "images", f"app@{sha(shared.data)}") in places(site.client, 2)
+    Deletions(site.client, "images").purge(2)
+    Deletions(site.client, "images").undo(1)
+    site.pull("images/app", sha(indexes[0].data))
+    assert not site.has("images/app", "blobs", DIGEST)
+    assert not site.select(f"SELECT 1 FROM deleted_artifact WHERE path LIKE '%{DIGEST[7:]}'")
 
 
 @pytest.mark.parametrize("way", ["import", "restore"])

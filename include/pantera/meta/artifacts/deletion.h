@@ -79,7 +79,7 @@ unsigned deletion_files(struct meta_reader *r, struct arena *a, int64_t id, int6
 unsigned deletion_unit_files(struct meta_reader *r, struct arena *a, int64_t id, const char *unit,
                              struct deletion_file **ret);
 bool deletion_unit_ends_with(struct meta_reader *r, int64_t id, const struct deletion_file *file);
-/* False: the deletion does not keep a DELETION_PART with this path. */
+/* False: the deletion keeps no layer or manifest with this path. */
 bool deletion_kept_part(struct meta_reader *r, struct arena *a, int64_t id, const char *path,
                         struct deletion_file *ret);
 /* The kept manifests of other deletions that may need a layer of this one, newest first. It leaves out those
