@@ -3,7 +3,7 @@
  *
  *     on_image_parts: the layers of the purged images, also those that other images keep
  *       → remains_find (pool): files and deletions with the same digests, kept indexes, backups → on_found
- *       → on_spared_layers: the layers that will move to other deletions → the reply
+ *       → on_spared_layers: the layers that will move to other deletions → layer_images_add → the reply
  *
  * A *place* in a repository that the caller may not read is only counted. */
 #include <string.h>
@@ -228,7 +228,7 @@ static void on_spared_layers(struct http_request *req, enum err e, const struct 
                             (json_int_t)deleted_deletion_id(worker_of(req)->reader, manifest_id)));
     }
     r->is_complete = r->is_complete && !found->checked_id;
-    remains_reply(req);
+    layer_images_add(req, r->places[PLACE_LAYER], remains_reply);
 }
 
 /* --- the search --- */
@@ -254,7 +254,7 @@ static void on_found(struct search_job *j)
     if (format && r->scope.kind == PURGE_DELETION)
         shared_parts_find(req, r->scope.deletion_id, format, on_spared_layers);
     else
-        remains_reply(req);
+        layer_images_add(req, r->places[PLACE_LAYER], remains_reply);
 }
 
 static void on_image_parts(struct http_request *req, enum err e, const struct why *why,

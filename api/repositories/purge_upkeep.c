@@ -20,8 +20,6 @@
 #include "pantera/registry.h"
 #include "pantera/registry/parts.h"
 
-#define LAYERS_FOLDER "/_blobs/"
-
 /* One order serves all purges of a grace period. A clock that was set back must not delay it. */
 void erasure_order(struct periodic_run *run)
 {

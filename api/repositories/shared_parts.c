@@ -14,7 +14,7 @@
 #include "pantera/registry/restore.h"
 #include "pantera/registry/task.h"
 
-enum { STEP_PARTS = 100, MANIFEST_BYTES_MAX = MIB(8) };
+enum { STEP_PARTS = 100 };
 
 struct search {
     struct request_task task;
@@ -39,18 +39,25 @@ static void search_end(struct search *s, enum err e, const struct why *why)
     task_free(&s->task);
 }
 
-/* Pool thread. A manifest that cannot be parsed needs nothing. */
-static enum err manifest_look(int fd, struct why *why, void *arg)
+enum err manifest_parts_read(int fd, const struct format *format, const char *path, struct arena *a,
+                             struct format_needs *ret, struct why *why)
 {
-    struct search *s = arg;
     struct buf text;
 
     buf_init(&text, MANIFEST_BYTES_MAX);
     enum err e = look_read(fd, &text, why);
     if (e == OK)
-        (void)s->format->needs(&s->task.arena, s->manifest.path, text.data, text.length, &s->mentioned);
+        (void)format->needs(a, path, text.data, text.length, ret);
     buf_free(&text);
     return e;
+}
+
+/* Pool thread. */
+static enum err manifest_look(int fd, struct why *why, void *arg)
+{
+    struct search *s = arg;
+
+    return manifest_parts_read(fd, s->format, s->manifest.path, &s->task.arena, &s->mentioned, why);
 }
 
 /* A manifest that is only mentioned, as an image is by its signature, is not needed. */

@@ -9,6 +9,11 @@
 #include "pantera/format.h"
 
 enum { PARTS_MANIFESTS_MAX = 100 }; /* that one search reads */
+enum { MANIFEST_BYTES_MAX = MIB(8) };
+
+/* For a pool thread. A manifest that cannot be parsed has no parts. */
+enum err manifest_parts_read(int fd, const struct format *format, const char *path, struct arena *a,
+                             struct format_needs *ret, struct why *why);
 
 /* Both are arguments of deletion.purge (pantera/meta/artifacts/deletion.h). */
 struct shared_parts {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
 #include "src/cli/deletions.h"
 
 static long long number_at(const json_t *object, const char *key)
@@ -12,6 +13,21 @@ static long long number_at(const json_t *object, const char *key)
 }
 
 /* --- where the content remains --- */
+
+static const char *images_text(struct arena *a, const json_t *images)
+{
+    enum { SHOWN_MAX = 10 };
+    struct strbuf text = strbuf_in(a);
+    size_t count = json_array_size(images);
+
+    if (count == 0)
+        return images ? "no image" : "other images";
+    for (size_t i = 0; i < count && i < SHOWN_MAX; i++) {
+        strbuf_puts(&text, i > 0 ? ", " : "");
+        strbuf_puts(&text, json_string_value(json_array_get(images, i)));
+    }
+    return count > SHOWN_MAX ? arena_printf(a, "%s and %zu more", text.text, count - SHOWN_MAX) : text.text;
+}
 
 static const char *place_text(struct cli *cli, const json_t *place)
 {
@@ -26,7 +42,8 @@ static const char *place_text(struct cli *cli, const json_t *place)
     if (deletion)
         return arena_printf(a, "deletion %lld in %s: %s", deletion, repository, name);
     if (strcmp(kind, "layer") == 0)
-        return arena_printf(a, "%s: %s, a layer of other images", repository, name);
+        return arena_printf(a, "%s: %s, a layer of %s", repository, name,
+                            images_text(a, json_object_get(place, "images")));
     return arena_printf(a, "%s: %s%s", repository, name, strcmp(kind, "deleted") == 0 ? " (deleted)" : "");
 }
 

@@ -14,8 +14,9 @@ export function mayPurge({kind, repository, state}, reader) {
 }
 
 /** @param {Json} place */
-function placeItem({kind, repository, name, deletion}) {
-  const text = t(`purge.place.${kind}`, {repository, name});
+function placeItem({kind, repository, name, deletion, images = []}) {
+  const key = images.length > 0 ? 'images' : kind;
+  const text = t(`purge.place.${key}`, {repository, name, images: images.join(', ')});
   return h('li', null, deletion ? h('a', {href: `/console/deletions/${deletion}`}, text) : text);
 }
 

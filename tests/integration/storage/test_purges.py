@@ -159,6 +159,18 @@ def test_shared_layers_are_found_wherever_they_are(make_node, tmp_path):
     assert places(site.client, 1) == {("deleted", "images", f"app/{layer}"), in_prod}
 
 
+def test_the_images_that_share_a_layer_are_named(make_node, tmp_path):
+    site = ImageSite([make_node()], tmp_path, "images")
+    purged, tagged, untagged, platform = (site.push("images/app", image_of(name, SECRET)) for name in "abcd")
+    site.push("images/app", tagged, "2")
+    site.push("images/app", index_of(platform), "multi")
+    site.push("images/app", image_of("clean", b"clean"), "clean")
+    site.delete("images/app", sha(purged.data))
+    (layer,) = remains(site.client, 1)["items"]
+    assert set(layer["images"]) == {"app:2", "app:multi", f"app@{sha(untagged.data)}"}
+    assert f"a layer of {', '.join(layer['images'])}" in admin_cli(site.nodes[0])("deletion", "purge", "1")
+
+
 def test_affected_takes_a_digest(site):
     site.put_repository("staging", "file")
     for path in "/files/env", "/staging/stored", "/staging/deleted":
