@@ -94,13 +94,15 @@ def _(s):
     s.expect(404, "POST", f"/repositories/{s.name('repo')}/purge", {})
 
 
-@case("POST /deletions/:id/purge/preview", "200, 403, 404")
+@case("POST /deletions/:id/purge/preview", "200, 403, 404, 409 after an undo")
 def _(s):
     _, path = deleted(s)
     s.expect(403, "POST", f"{path}/purge/preview", as_=reader(s))
     assert s.expect(200, "POST", f"{path}/purge/preview", shape=PREVIEW).json()["files"] == 1
     assert s.expect(200, "GET", path).json()["state"] == "kept"
     s.expect(404, "POST", f"{MISSING}/purge/preview")
+    s.expect(200, "POST", f"{path}/undo", {})
+    s.expect(409, "POST", f"{path}/purge/preview")
 
 
 @case("GET /repositories/:name/purged", "200, 400, 404")
