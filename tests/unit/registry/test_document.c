@@ -483,7 +483,7 @@ static void forward_passes_an_answer_on(void **state)
     assert_int_equal(a.status, 418);
     assert_string_equal(a.body, "hello");
     assert_non_null(strstr(a.head, "Content-Type: a/b\r\n"));
-    assert_non_null(strstr(a.head, "etag: \"echo\"\r\n"));
+    assert_null(strstr(a.head, "etag:")); /* An error page may have been masked. */
     free(a.raw);
     char big[200];
     memset(big, 'x', sizeof big);
