@@ -152,7 +152,9 @@ def unit_without_sanitizers(units: Sequence[pathlib.Path]) -> list[Result]:
 def tsan() -> list[Result]:
     # This version of ThreadSanitizer knows only the address layouts of older kernels.
     fixed_layout = subprocess.call(["setarch", "-R", "true"], stderr=subprocess.DEVNULL) == 0
-    options = f"halt_on_error=1 second_deadlock_stack=1 suppressions={ROOT}/tests/support/tsan.supp"
+    # Suppressions match function names, and clang's package has no symbolizer.
+    options = (f"halt_on_error=1 second_deadlock_stack=1 suppressions={ROOT}/tests/support/tsan.supp "
+               "external_symbolizer_path=/usr/bin/addr2line")
     return ctest("tsan", (), ["setarch", "-R"] if fixed_layout else [], TSAN_OPTIONS=options)
 
 
