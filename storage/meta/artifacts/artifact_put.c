@@ -290,10 +290,11 @@ static const char *put_action(const struct put *p)
     return p->origin.from ? "import" : "push";
 }
 
-/* A layer may belong to other images too, so only the image itself is kept out. */
+/* Imports name an origin. Uploads from the console share their code, but name none, and are publications.
+ * A layer may belong to other images too, so only the image itself is kept out. */
 static bool obeys_purges(const struct put *p)
 {
-    return (p->is_import || p->origin.from) && !p->origin.includes_purged && !p->hidden && !p->restored;
+    return p->origin.from && !p->origin.includes_purged && !p->hidden && !p->restored;
 }
 
 /* Lets the path name the blob. The caller has already added the reference. */

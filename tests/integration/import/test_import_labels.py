@@ -90,7 +90,7 @@ def test_search_and_description_have_the_headers(admin, data):
         assert found(admin) == []
         Deletions(admin, "files").purge()
         assert rows(admin.node) == (0, 0)
-        send(admin, f"files/a/{route}.bin", data)  # Imports leave the purged path out.
+        send(admin, "files/a/b.bin", data)
 
 
 def test_a_label_follows_its_bytes(admin):

@@ -277,6 +277,15 @@ def test_the_readme_leaves_and_returns_with_its_version(site):
 
 # --- the record ---
 
+def test_an_upload_in_the_console_ends_the_record(site):
+    site.admin.put("/files/env", SECRET)
+    delete(site.admin, "/files/env")
+    site.run("repo", "purge", "files")
+    target = "/api/v1/repositories/files/artifact?path=env"
+    assert site.admin.request(site.node.api_port, "PUT", target, SECRET).status == 201
+    assert serves(site.admin, "/files/env") and not site.run.json("repo", "purged", "files")
+
+
 def test_a_purged_repository_stays_purged(site, make_node, tmp_path):
     site.put_repository("vault", "file")
     for path in "/vault/env", "/files/env":
