@@ -309,7 +309,7 @@ int cli_repo_deleted(struct cli *cli, int argc, char **argv)
                 : code;
 }
 
-int cli_repo_purged(struct cli *cli, int argc, char **argv)
+int cli_repo_list_purged(struct cli *cli, int argc, char **argv)
 {
     static const char *const columns[] = { "NAME:name", "PATH:path", "SHA-256:sha256", "PURGED:purged",
                                            NULL };

@@ -631,7 +631,7 @@ def test_a_deletion_is_shown_undone_and_purged(cli):
     delete("docs/b")
     assert "would purge 1 file" in cli("repo", "purge", "regret", "docs", "--dry-run")
     assert cli.json("repo", "purge", "regret", "--yes")["freed_bytes"] == len("docs/b")
-    assert "docs/b" in cli("repo", "purged", "regret", "docs")
+    assert "docs/b" in cli("repo", "list-purged", "regret", "docs")
     assert [row["state"] for row in cli.json("deletion", "list", "regret")] == ["purged", "purged", "undone"]
 
 

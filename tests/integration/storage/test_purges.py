@@ -283,7 +283,7 @@ def test_an_upload_in_the_console_ends_the_record(site):
     site.run("repo", "purge", "files")
     target = "/api/v1/repositories/files/artifact?path=env"
     assert site.admin.request(site.node.api_port, "PUT", target, SECRET).status == 201
-    assert serves(site.admin, "/files/env") and not site.run.json("repo", "purged", "files")
+    assert serves(site.admin, "/files/env") and not site.run.json("repo", "list-purged", "files")
 
 
 def test_a_purged_repository_stays_purged(site, make_node, tmp_path):
@@ -304,7 +304,7 @@ def test_a_purged_repository_stays_purged(site, make_node, tmp_path):
     assert not select(restored.node, "SELECT 1 FROM purged_repository WHERE is_whole")
 
     site.put_repository("vault", "file")
-    assert [(row["path"], row["sha256"]) for row in site.run.json("repo", "purged", "vault")] == [
+    assert [(row["path"], row["sha256"]) for row in site.run.json("repo", "list-purged", "vault")] == [
         ("env", DIGEST.removeprefix("sha256:"))]
     site.run("import", str(tmp_path / "export"), "vault", code=FAILED)
     site.run("import", str(tmp_path / "export"), "vault/elsewhere")
