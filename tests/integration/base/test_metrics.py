@@ -117,6 +117,7 @@ def test_former_repositories_do_not_fill_the_table(admin):
     download = admin.node.admin().open(admin.node.port, "GET", "/slow/large")
     rename(admin, "slow", "still-slow")
     for _ in range(PLACES + 10):
+        size -= len(download.read(16 << 10))  # On a busy machine, a stalled download would time out.
         admin.put_repo("brief")
         ask(admin, "brief")
         admin.must("DELETE", "/repositories/brief")
