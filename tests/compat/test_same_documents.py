@@ -2,6 +2,7 @@
 """0.8.0 parsed and wrote a whole index for each change. Today's program copies the text of the entries that
 stay (ADR 0030). After each step of a seeded history, both must have stored the same bytes."""
 import functools
+import json
 import random
 import re
 from pathlib import Path
@@ -27,6 +28,7 @@ VERSIONS = [f"{major}.{minor}.0" for major in (1, 2) for minor in (0, 1, 2, 9, 1
 CHARTS = ["lib", "a", "lib-x", "z"]
 # Looks like the document's own structure, or needs an escape.
 ODD_TEXTS = ['"}],"version":"9.9.9"', "\\", "ä😀", '{"deprecated":"no"}', "a/b", "x" * 3000]
+NPM_DESCRIPTION = {"description", "keywords", "author", "readme", "_readmeVersion"}
 DATE_OR_REVISION = re.compile(rb'\d{4}-\d\d-\d\dT[\d:.]+Z|(?<="_rev":")(\d+)-\w+')
 
 
@@ -101,11 +103,18 @@ def step_of(name, seed, rng, listed):
     return rng.choice([delete, delete_and_undo, delete_and_undo, promote, promote, change, change, retain])
 
 
+def without_description(data):
+    """0.8.0 went on describing an npm package with a version that it no longer had."""
+    fields = {key: value for key, value in json.loads(data).items() if key not in NPM_DESCRIPTION}
+    return json.dumps(fields, separators=(",", ":")).encode()
+
+
 def stored_documents(node):
     rows = select(node, "SELECT r.name, path, key FROM artifact a JOIN blob b ON b.id = a.blob_id "
                         "JOIN repository r ON r.id = a.repo_id WHERE path LIKE '.%.json'")
     files = {file.name: file for file in Path(node.dir).rglob("*")}
     found = {(repo, path): files[Path(key).name].read_bytes() for repo, path, key in rows}
+    found |= {key: without_description(data) for key, data in found.items() if key[1].startswith(".npm/")}
     for key, entry in select(node, "SELECT key, entry FROM document_tail WHERE position > 0"):
         found["tail", key] = entry.encode()
     return {key: DATE_OR_REVISION.sub(rb"\1", data) for key, data in found.items()}

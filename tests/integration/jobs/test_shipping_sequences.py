@@ -197,7 +197,7 @@ class ShippingSequence(PackageSequence):
     def restore_and_halt(self, new, moment, keep_storages):
         """Without its configuration the node cannot start over, so nothing changes the restored file."""
         order = {"storage": "backups", "secret_key": self.site.key(), "time": moment.time, "reapply": False,
-                 "keep_storages": keep_storages}
+                 "include_purged": True, "keep_storages": keep_storages}
         pathlib.Path(new.node.dir, "pantera.yml").unlink()
         number = new.admin.must("POST", "/restore", order, status=(202,))["id"]
 
