@@ -20,7 +20,7 @@ CREATE TABLE purged_repository (
 );
 CREATE INDEX purged_repository_by_name ON purged_repository (name);
 
--- Purged files that a restore has left out, and that the restored indexes still list.
+-- Purged files that an index may still list or describe: after a restore, or if 0.8.0 deleted them.
 CREATE TABLE purged_listing (
     repo_id INTEGER NOT NULL,
     path TEXT NOT NULL,
@@ -33,3 +33,11 @@ CREATE TABLE erasure (
     wanted_ms INTEGER,                      -- the first purge since the last order; NULL: there is none
     generation INTEGER NOT NULL DEFAULT 0   -- counts the orders
 );
+
+-- When a registry that was in use got this schema (meta_upgraded_ms). Nodes have different clocks, so the
+-- leader writes the time. Until then, everything counts as older.
+INSERT INTO counter (name, value) SELECT 'upgraded_ms', 1 << 53 WHERE EXISTS (SELECT 1 FROM signing_key);
+INSERT INTO rewrite (name, subject, statement, condition)
+    SELECT 'time of the upgrade', 'counter', 'UPDATE counter SET value = unixepoch(''now'') * 1000 + 999',
+           'name = ''upgraded_ms'''
+    WHERE EXISTS (SELECT 1 FROM signing_key);

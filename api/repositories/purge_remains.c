@@ -16,12 +16,16 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/cluster/upgrade_backup.h"
 #include "pantera/meta/artifacts/deleted.h"
 #include "pantera/meta/artifacts/deletion.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/storage_key.h"
+#include "pantera/meta/setting.h"
+#include "pantera/meta/upgrade.h"
 #include "pantera/registry/shipping.h"
 
 enum { FILES_CHECKED_MAX = 50000, PLACES_LISTED_MAX = 100, SHA256_BYTES = 32 };
@@ -174,6 +178,23 @@ static void continuous_backup_add(struct remains *r, const struct worker *w)
                                                     api_time(until_ms)));
 }
 
+/* The daily pruning deletes it after its lifetime, unless deletions are on hold. */
+static void upgrade_backup_add(struct remains *r, const struct worker *w)
+{
+    int64_t upgraded_ms = meta_upgraded_ms(w->reader);
+    bool has_expired = clock_wall_ms() > upgraded_ms + UPGRADE_BACKUP_LIFETIME_MS + 2 * (int64_t)DAY_MS &&
+                       !deletions_held(w->reader);
+
+    if (!w->config->backup_automatic || !upgraded_ms || r->oldest_ms > upgraded_ms || has_expired)
+        return;
+    const char *storage = shipping_storage(w);
+    json_array_append_new(r->backups, json_pack("{s:s, s:s}", "kind", "upgrade", "storage", storage));
+    /* `pantera backup setup` has moved the continuous backup since. */
+    if (strcmp(storage, DEFAULT_STORAGE) != 0 && setting_updated_ms(w->reader, "backup") > upgraded_ms)
+        json_array_append_new(r->backups,
+                              json_pack("{s:s, s:s}", "kind", "upgrade", "storage", DEFAULT_STORAGE));
+}
+
 /* The collector waits for its grace period, which it measures in steps of that length. */
 static json_t *erased_within(const struct worker *w)
 {
@@ -190,6 +211,7 @@ static void remains_reply(struct http_request *req)
     for (enum place_kind kind = 0; kind < PLACE_KINDS; kind++)
         json_array_extend(places, r->places[kind]);
     continuous_backup_add(r, worker_of(req));
+    upgrade_backup_add(r, worker_of(req));
     json_object_set_new(r->preview, "remains",
                         json_pack("{s:i, s:o, s:I, s:I, s:b, s:O, s:o}", "checked_files", (int)r->file_count,
                                   "items", places, "total", (json_int_t)r->total, "unreadable",

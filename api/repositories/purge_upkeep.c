@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The leader's periodic work for purges: it orders erasures (pantera/meta/erasure.h), and removes the files
- * that a restore has left out from the restored indexes (pantera/meta/artifacts/purge.h).
+/* The leader's periodic work for purges: it orders erasures (pantera/meta/erasure.h), and removes purged files
+ * from the indexes that still have them (pantera/meta/artifacts/purge.h).
  *
  *     repository_next → path_next → on_indexes_dropped → purge.unlisted → repository_next
  *                           ⇅
@@ -16,6 +16,7 @@
 #include "pantera/meta/artifacts/purge.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/erasure.h"
+#include "pantera/packages/model.h"
 #include "pantera/packages/suite.h"
 #include "pantera/registry.h"
 #include "pantera/registry/parts.h"
@@ -129,7 +130,10 @@ static void path_next(struct periodic_run *run)
         periodic_continue(run, path_next);
     } else {
         u->req = http_own_request(w->http, &u->listener, "purge");
-        format_remove(u->req, repo, path, false, on_unlisted);
+        if (package_model(repo->type)->forget)
+            package_forget(u->req, repo, path, on_unlisted);
+        else
+            format_remove(u->req, repo, path, false, on_unlisted);
     }
 }
 

@@ -49,9 +49,14 @@ static const char *place_text(struct cli *cli, const json_t *place)
 
 static const char *backup_text(struct cli *cli, const json_t *backup)
 {
-    const char *storage = json_get_text(backup, "storage");
+    const char *storage = json_get_text(backup, "storage"), *kind = json_get_text(backup, "kind");
 
-    if (strcmp(json_get_text(backup, "kind"), "continuous") != 0)
+    if (strcmp(kind, "upgrade") == 0)
+        return arena_printf(&cli->arena,
+                            "the backup from before the upgrade in '%s' (only descriptions and readmes), "
+                            "until a week after the upgrade",
+                            storage);
+    if (strcmp(kind, "continuous") != 0)
         return arena_printf(&cli->arena,
                             "the backups in '%s' that were made since the upload, until they are pruned",
                             storage);

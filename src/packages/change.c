@@ -340,3 +340,28 @@ void package_remove(struct http_request *req, const struct repo *repo, const cha
         registry_delete(req, repo, path, done);
     }
 }
+
+static enum err releases_forget(const struct releases_edit *edit, struct releases *all, struct upload *u,
+                                struct why *why)
+{
+    const struct package_removal *r = (const struct package_removal *)edit;
+
+    return edit->model->forget(all, r->path) ? OK : releases_remove(edit, all, u, why);
+}
+
+void package_forget(struct http_request *req, const struct repo *repo, const char *path,
+                    registry_done_cb *done)
+{
+    const struct package_model *model = package_model(repo->type);
+    const char *package = package_at(worker_of(req)->reader, &req->arena, repo->id, model, path);
+
+    if (!package) {
+        done(req, ERR_NOT_FOUND, &(struct why){ "" });
+        return;
+    }
+    struct upload *u = package_change(req, repo, done);
+    struct package_removal *r = arena_alloc(&u->arena, sizeof *r);
+    *r = (struct package_removal){ .edit = { model, arena_strdup(&u->arena, package), releases_forget },
+                                   .path = arena_strdup(&u->arena, path) };
+    package_model_change(u, &r->edit);
+}

@@ -23,6 +23,11 @@ struct upgrade_decision meta_upgrade_decision(struct meta_reader *r)
     return decision;
 }
 
+int64_t meta_upgraded_ms(struct meta_reader *r)
+{
+    return sql_number(r, "SELECT value FROM counter WHERE name = 'upgraded_ms'");
+}
+
 /* A new registry gets its signing key after the last migration. */
 bool meta_predates_loopback_default(struct meta_reader *r)
 {

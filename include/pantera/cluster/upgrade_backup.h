@@ -11,6 +11,8 @@
  * folder. The file is for the backup that the leader asks for at the floor. */
 #define CLUSTER_SAVED_REPLICA "replica.before-upgrade.db"
 
+enum { UPGRADE_BACKUP_LIFETIME_MS = 7 * 24 * 3600 * 1000 };
+
 /* True while this node leads, and the backup is all that the upgrade waits for. */
 bool upgrade_backup_is_wanted(struct cluster *c);
 /* Lets the migration begin. False: it no longer will, for example because of a new hold. */

@@ -29,6 +29,8 @@ enum err rewrite_oldest(struct meta_reader *r, struct arena *a, struct rewrite *
 /* Counts the rows that it visits in all. This reads a whole index: not on a loop. */
 int64_t rewrite_total(struct meta_reader *r, const struct rewrite *rewrite);
 
+/* When the registry was upgraded from 0.8.0 or earlier, or 0 if it began later. */
+int64_t meta_upgraded_ms(struct meta_reader *r);
 /* True if this registry was first used with 0.8.0 or earlier, which listened on all addresses by default. */
 bool meta_predates_loopback_default(struct meta_reader *r);
 

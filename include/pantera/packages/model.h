@@ -41,6 +41,10 @@ struct package_model { /* static const */
     /* A second document that describes the file `path`, and is restored with it; or NULL. Optional. */
     const char *(*side_document)(struct arena *a, const char *path);
 
+    /* Removes what the document still says about a file that it no longer lists. False: there is nothing.
+     * Optional, and goes with meta_format.shares_readme. */
+    bool (*forget)(struct releases *all, const char *path);
+
     /* --- states; all optional --- */
     bool can_yank; /* release.key must then be the version's key (meta_format.version_key) */
     enum err (*amend)(struct release *r, struct arena *a, struct why *why); /* puts the state into `entry` */

@@ -301,6 +301,9 @@ void package_set_state(struct http_request *req, const struct repo *repo, const 
 /* Deletes a file, or with `tree` everything below a path, with its entries in the package's document. */
 void package_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
                     registry_done_cb *done);
+/* As package_remove, for a purged file of a hosted package whose model has `forget`. */
+void package_forget(struct http_request *req, const struct repo *repo, const char *path,
+                    registry_done_cb *done);
 /* Any other change, as one commit. package_change returns an upload without a body. Describe the change in
  * it as `inspect` does, with strings of its arena, and call package_change_run. `document` NULL: only files
  * change. */

@@ -7,7 +7,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/parse/folded.h"
-#include "src/formats/npm/doc.h"
+#include "src/formats/npm/npm.h"
 
 /* Sets a member to `value`, or removes it if that is NULL. Takes `value`. */
 static void member_put(json_t *doc, const char *key, json_t *value)
@@ -60,6 +60,22 @@ void npm_doc_readme_drop(json_t *doc, const char *version)
 {
     if (owns_readme(doc, version))
         npm_doc_readme_set(doc, version, NULL, NULL);
+}
+
+/* Such a document has neither the owner of its readme nor the time of the version. But a version that was
+ * `latest` when it was deleted is higher than its stand-in. */
+bool npm_doc_forget(json_t *doc, const char *version)
+{
+    if (json_object_get(doc, NPM_README_OWNER) || json_object_get(json_object_get(doc, "versions"), version))
+        return false;
+    json_t *before = json_copy(doc);
+
+    npm_doc_describe(doc);
+    if (npm_version_compare(version, latest_of(doc)) > 0)
+        npm_doc_readme_set(doc, NULL, NULL, NULL);
+    bool has_changed = !json_equal(before, doc);
+    json_decref(before);
+    return has_changed;
 }
 
 void npm_doc_readme_take(json_t *doc, const json_t *from, const char *version)

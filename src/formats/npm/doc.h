@@ -91,6 +91,8 @@ void npm_doc_readme_set(json_t *doc, const char *version, json_t *readme,
                         json_t *file_name); /* borrows both */
 /* Removes the readme if it is this version's. Call it while the version still has its tags and its time. */
 void npm_doc_readme_drop(json_t *doc, const char *version);
+/* Removes what a document from 0.8.0 may still say about a version that it no longer has. False: nothing. */
+bool npm_doc_forget(json_t *doc, const char *version);
 /* For a version that was restored or copied from another document: takes its readme along. */
 void npm_doc_readme_take(json_t *doc, const json_t *from, const char *version);
 

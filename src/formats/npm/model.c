@@ -129,6 +129,14 @@ void identify_npm(struct arena *a, const char *path, struct file_identity *ret)
     ret->is_prerelease = ret->version[strcspn(ret->version, "-+")] == '-';
 }
 
+static bool tarball_forget(struct releases *all, const char *path)
+{
+    struct file_identity file = { 0 };
+
+    identify_npm(all->arena, path, &file);
+    return file.version && npm_doc_forget(all->document, file.version);
+}
+
 const struct package_model npm_model = {
     .kind = MODEL_DOCUMENT,
     .path = npm_document_path,
@@ -137,6 +145,7 @@ const struct package_model npm_model = {
     .limit = NPM_DOCUMENT_LIMIT,
     .read = packument_read,
     .write = packument_write,
+    .forget = tarball_forget,
     .publish = &npm_tarball,
     .plan = plan,
 };

@@ -182,6 +182,7 @@ const struct format npm_format = {
     .rules.labels = labels,
     .rules.tail_merge = npm_tail_merge,
     .rules.has_scopes = true,
+    .rules.shares_readme = true,
     .rules.notation = &npm_notation,
     .rules.version_valid = semver_valid,
     .rules.version_key = semver_without_v,

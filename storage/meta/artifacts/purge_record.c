@@ -7,6 +7,7 @@
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/search/summary.h"
 #include "pantera/meta/time.h"
+#include "pantera/meta/upgrade.h"
 #include "storage/meta/artifacts/deletion.h"
 #include "storage/meta/erasure.h"
 #include "storage/meta/ops.h"
@@ -71,6 +72,18 @@ static void repository_note(struct txn *t, int64_t repo_id)
 #define INSERT_RECORD                                                                                        \
     "INSERT OR REPLACE INTO purged_file (repo_id, path, sha256, name, version, is_part, purged_ms) "
 
+/* Up to 0.8.0, a deletion left the version's readme in the package's index. */
+static void earlier_readme_note(struct txn *t, int64_t repo_id, const struct deleted_row *file)
+{
+    if (file->hidden || file->deleted_ms > meta_upgraded_ms(txn_reader(t)))
+        return;
+    const char *type = sql_text(t, txn_arena(t), "SELECT type FROM repository WHERE id = ?", repo_id);
+    const struct meta_format *rules = type ? type_rules(type) : NULL;
+
+    if (rules && rules->shares_readme)
+        check(sql_run(t, "INSERT OR IGNORE INTO purged_listing VALUES (?, ?)", repo_id, file->path) == OK);
+}
+
 /* If the path has the same content again, that file is not purged, and a restore must keep it. */
 void purge_record_deleted(struct txn *t, int64_t file_id)
 {
@@ -89,6 +102,7 @@ void purge_record_deleted(struct txn *t, int64_t file_id)
                    repo_id, file.path, sha256))
         return;
     repository_note(t, repo_id);
+    earlier_readme_note(t, repo_id, &file);
     check(sql_run(t, INSERT_RECORD "VALUES (?, ?, ?, ?, ?, ?, ?)", repo_id, file.path, sha256, file.name,
                   file.version, file.hidden, txn_date(t)) == OK);
 }
@@ -141,7 +155,7 @@ enum err purge_record_admit(struct txn *t, const struct written_file *file, bool
                    file->path, sql_bytes(file->sha256, SHA256_BYTES));
 }
 
-/* --- indexes that a restore has brought back --- */
+/* --- indexes that still have a purged file --- */
 
 bool purged_listing_exists(struct meta_reader *r, int64_t repo_id)
 {

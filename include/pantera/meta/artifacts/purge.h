@@ -30,7 +30,8 @@ unsigned purged_files(struct meta_reader *r, struct arena *a, int64_t repo_id, c
 /* False until the upgrade from 0.8.0 is finalized. */
 bool purges_are_recorded(struct meta_reader *r);
 
-/* Files of one repository that a restore has left out, and that its indexes may still list. */
+/* Purged files of one repository that its indexes may still list after a restore, or describe because 0.8.0
+ * deleted them. */
 struct purged_listing {
     int64_t repo_id;
     const char *repository;

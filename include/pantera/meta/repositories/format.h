@@ -122,6 +122,7 @@ struct meta_format {
     const char *versions;
     /* No document lists the files of a repository, so a deleted file is restored by its row alone. */
     bool is_its_files;
+    bool shares_readme;      /* An index has one readme for all versions (package_model.forget). */
     bool cooldown_is_opt_in; /* Only a proxy's own settings turn its cooldown on. */
     /* What clients send before a token in place of "Bearer ", so an upstream may accept only that form. It
      * can be "". NULL: they send Bearer. */

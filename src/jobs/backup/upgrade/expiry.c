@@ -3,14 +3,13 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/cluster/upgrade_backup.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/repositories/storage_key.h"
 #include "pantera/registry.h"
 #include "pantera/registry/shipping.h"
 #include "src/jobs/backup/continuous/log.h"
 #include "src/jobs/backup/upgrade/upgrade.h"
-
-enum { LIFETIME_MS = 7 * 24 * 3600 * 1000 };
 
 static enum err storage_expire(struct job *j, const char *storage, struct why *why)
 {
@@ -20,7 +19,7 @@ static enum err storage_expire(struct job *j, const char *storage, struct why *w
 
     if (e == ERR_NOT_FOUND)
         return OK;
-    e = e ? e : upgrade_backups_prune(j, s, storage, settled_now_ms - LIFETIME_MS, why);
+    e = e ? e : upgrade_backups_prune(j, s, storage, settled_now_ms - UPGRADE_BACKUP_LIFETIME_MS, why);
     blob_store_close(s);
     return e;
 }
