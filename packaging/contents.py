@@ -46,7 +46,8 @@ def libraries() -> dict[str, str]:
     debian = f"LD_LIBRARY_PATH=/usr/lib/{platform.machine()}-linux-gnu"
     for line in run("env", debian, "ldd", BINARY).splitlines():
         if match := re.match(r"\s*(?:\S+ => )?(/\S+) \(", line):
-            path = match[1] if match[1].startswith("/usr/") else "/usr" + match[1]
+            path = os.path.normpath(match[1])  # A library's own search path may be "$ORIGIN/.".
+            path = path if path.startswith("/usr/") else "/usr" + path
             found[path[1:]] = packaged_file(match[1])
         elif "not found" in line:
             sys.exit(f"{sys.argv[0]}:{line}")

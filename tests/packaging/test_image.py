@@ -10,6 +10,7 @@ import pytest
 
 import scanners
 from pantera import PASSWORD, ROOT, USER, free_port, wait_until
+from podman import Machine
 
 pytestmark = pytest.mark.long
 PACKAGES = os.path.join(ROOT, "build/packages")
@@ -58,6 +59,12 @@ def test_same_digest_from_another_folder(digest, tmp_path):
     assert build(tmp_path / "clone") == digest
 
 
+@pytest.mark.usefixtures("digest")
+def test_podman_loads_it(tmp_path):
+    """Unlike tar, podman refuses a layer that has a path twice."""
+    assert "localhost/pantera:" in Machine(tmp_path).podman("load", "-i", f"{PACKAGES}/pantera-image.tar")
+
+
 def test_bill_of_materials(blobs):
     """Names every library that panterad links, with its version."""
     with open(f"{PACKAGES}/pantera.spdx.json", encoding="utf-8") as f:
@@ -93,7 +100,7 @@ def test_runs_without_rights(blobs, tmp_path, user):
     manifest, blob = blobs
     root = str(tmp_path / "root")
     with tarfile.open(fileobj=blob(manifest["layers"][0]["digest"]), mode="r:gz") as layer:
-        layer.extractall(root)
+        layer.extractall(root, filter="fully_trusted")  # keeps the owner and mode of the data folder
     os.mkdir(f"{root}/proc")
     os.chmod(tmp_path, 0o755)
     port, api_port, metrics_port = free_port(), free_port(), free_port()
