@@ -288,7 +288,7 @@ static void advisory_metrics(struct scrape *s, struct meta_reader *r)
     for (unsigned i = advisory_sources(r, &a, &all); i-- > 0;) {
         records += all[i].records;
         newest_ms = all[i].newest_ms > newest_ms ? all[i].newest_ms : newest_ms;
-        failing += *all[i].problem && json_has_text(advisory_sources_followed(r), all[i].name);
+        failing += *all[i].problem && json_has_text(advisory_sources_followed(r, &a), all[i].name);
     }
     arena_release(&a);
     metric_set(s, METRIC_ADVISORY_RECORDS, records, NULL);

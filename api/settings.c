@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "api/config/addresses.h"
 #include "api/internal.h"
 #include "api/settings.h"
 #include "pantera/auth/account.h"
@@ -12,6 +13,8 @@
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/base/url.h"
+#include "pantera/base/url_mask.h"
+#include "pantera/base/url_token.h"
 #include "pantera/jobs/backup_plan.h"
 #include "pantera/meta/advisories/advisory.h"
 #include "pantera/meta/downloads/record.h"
@@ -125,7 +128,7 @@ json_t *settings_schema(void)
     return json_pack("{s:s, s:o}", "type", "object", "properties", sections);
 }
 
-/* The current value; a new reference. */
+/* The current value, in which URLs can be sealed; a new reference. */
 static json_t *value_of(const struct worker *w, const struct row *row)
 {
     json_t *kept = NULL, *standard;
@@ -159,9 +162,27 @@ const char *settings_text(struct arena *a, const struct worker *w, const char *s
 
 /* --- GET --- */
 
-static json_t *shown(const struct worker *w, const struct row *row)
+/* Only callers who can change the feeds see their tokens. Returns a new reference. */
+static json_t *feed_urls_shown(struct http_request *req)
 {
-    json_t *value = value_of(w, row);
+    const json_t *urls = advisory_feed_urls(worker_of(req)->reader, &req->arena), *item;
+    json_t *list = json_array();
+    size_t i;
+
+    json_array_foreach (urls, i, item) {
+        const char *url = json_string_value(item);
+        if (url_has_token(url) && !may(req->principal, PERM_ROLE_UPDATE))
+            url = url_mask(&req->arena, url);
+        json_array_append_new(list, json_string(url));
+    }
+    return list;
+}
+
+static json_t *shown(struct http_request *req, const struct row *row)
+{
+    if (row->kind == URLS)
+        return feed_urls_shown(req);
+    json_t *value = value_of(worker_of(req), row);
     char text[48];
     if (row->kind != DURATION)
         return value;
@@ -175,8 +196,10 @@ static json_t *shown(const struct worker *w, const struct row *row)
 }
 
 /* The section as PUT takes it. NULL: there is no such section. */
-static json_t *section_json(const struct worker *w, const char *section)
+static json_t *section_json(struct http_request *req, const char *section)
 {
+    const struct worker *w = worker_of(req);
+
     if (strcmp(section, "cooldown") == 0)
         return cooldown_config_describe(setting_now(w->reader, COOLDOWN_SETTING));
     if (strcmp(section, "prefixes") == 0) {
@@ -187,13 +210,13 @@ static json_t *section_json(const struct worker *w, const char *section)
     json_t *values = row_find(section, NULL) ? json_object() : NULL;
     for (size_t i = 0; i < ROWS; i++)
         if (strcmp(rows[i].section, section) == 0)
-            json_object_set_new(values, rows[i].key, shown(w, &rows[i]));
+            json_object_set_new(values, rows[i].key, shown(req, &rows[i]));
     return values;
 }
 
 void settings_section_get(struct http_request *req)
 {
-    json_t *values = section_json(worker_of(req), req->params[0]);
+    json_t *values = section_json(req, req->params[0]);
     if (values)
         reply_json(req, 200, values);
     else
@@ -204,11 +227,11 @@ void settings_get(struct http_request *req)
 {
     const struct worker *w = worker_of(req);
     json_t *all = json_pack("{s:i, s:s}", "port", w->config->port, "version", PANTERA_VERSION);
-    json_object_update_new(all, section_json(w, "prefixes"));
+    json_object_update_new(all, section_json(req, "prefixes"));
     for (size_t i = 0; i < ROWS; i++)
         if (!json_object_get(all, rows[i].section))
-            json_object_set_new(all, rows[i].section, section_json(w, rows[i].section));
-    json_object_set_new(all, "cooldown", section_json(w, "cooldown"));
+            json_object_set_new(all, rows[i].section, section_json(req, rows[i].section));
+    json_object_set_new(all, "cooldown", section_json(req, "cooldown"));
     json_object_set_new(all, "credentials", providers_describe(req));
     json_object_set_new(all, "database", json_pack("{s:b}", "configured", true));
     json_object_set_new(all, "caches", json_pack("{s:b}", "valkey_configured", false));
@@ -250,7 +273,7 @@ static bool path_good(const struct row *row, const char *text)
     return true;
 }
 
-/* Readers see these URLs, so they must have no place for a secret. */
+/* These URLs name the sources of advisories, so the only secret in one is a token in its path. */
 static bool urls_good(const struct row *row, const json_t *urls)
 {
     bool good = json_is_array(urls) && json_array_size(urls) <= (size_t)row->most;
@@ -379,6 +402,30 @@ static enum err backup_section_check(const struct http_request *req, const json_
     return OK;
 }
 
+/* Returns the URLs in the form of api/config/addresses.h. */
+static json_t *addresses_of(struct arena *a, const json_t *urls)
+{
+    json_t *items = json_in(a, json_array()), *url;
+    size_t i;
+
+    json_array_foreach (urls, i, url)
+        json_array_append_new(items, json_pack("{s:O}", "url", url));
+    return items;
+}
+
+static enum err feed_urls_unmask(struct http_request *req, json_t *urls, struct why *why)
+{
+    struct arena *a = &req->arena;
+    json_t *items = addresses_of(a, urls), *item;
+    size_t i;
+
+    enum err e =
+        addresses_unmask(a, items, addresses_of(a, advisory_feed_urls(worker_of(req)->reader, a)), why);
+    json_array_foreach (items, i, item)
+        json_array_set(urls, i, json_object_get(item, "url"));
+    return e;
+}
+
 static void section_unknown(struct http_request *req, const char *section)
 {
     static const char *const elsewhere[][2] = {
@@ -409,11 +456,13 @@ void settings_section_put(struct http_request *req)
         section_unknown(req, section);
         return;
     }
-    json_t *patch = json_object(), *now = json_in(&req->arena, section_json(worker_of(req), section));
+    json_t *patch = json_object(), *now = json_in(&req->arena, section_json(req, section));
     enum err e =
         section_check(worker_of(req), section, settings_unless_shown(req->call->body, now), patch, &why);
     if (e == OK && strcmp(section, "backup") == 0)
         e = backup_section_check(req, patch, &why);
+    if (e == OK && strcmp(section, ADVISORIES_SETTING) == 0)
+        e = feed_urls_unmask(req, json_object_get(patch, "sources"), &why);
     if (e) {
         json_decref(patch);
         reply_refuse(req, e, &why);

@@ -22,4 +22,19 @@ INSERT INTO rewrite (name, subject, statement, condition) VALUES
      'remote GLOB ''*://*/?*'''),
     ('index entries of cached files', 'served_entry', 'UPDATE served_entry SET entry = url_seal(entry)',
      'instr(entry, ''://'') AND EXISTS (SELECT 1 FROM upstream u WHERE u.repo_id = served_entry.repo_id
-          AND u.path = served_entry.path AND u.remote GLOB ''*://*/?*'')');
+          AND u.path = served_entry.path AND u.remote GLOB ''*://*/?*'')'),
+    ('URLs of advisory feeds', 'setting', 'UPDATE setting SET value = config_seal(value)',
+     'name = ''advisories'''),
+    ('reports of advisory jobs', 'job',
+     'UPDATE job SET progress = ''{}'', message = iif(message IS NULL, NULL, ''a source has failed'')',
+     'kind = ''advisories'' AND EXISTS (SELECT 1 FROM advisory_source WHERE name <> url_tokens_hide(name))'),
+    -- A source's name is its URL, which now has an alias for any token (pantera/base/url_token.h).
+    ('new names of advisory sources', 'advisory_source',
+     'INSERT OR REPLACE INTO advisory_source SELECT url_tokens_hide(name), records, newest_ms, updated_ms,
+          tried_ms, problem, position FROM advisory_source', 'name <> url_tokens_hide(name)'),
+    ('old names of advisory sources', 'advisory_source', 'DELETE FROM advisory_source',
+     'name <> url_tokens_hide(name)'),
+    ('sources of the coverage', 'advisory_coverage',
+     'UPDATE advisory_coverage SET source = url_tokens_hide(source)', 'source <> url_tokens_hide(source)'),
+    ('sources of advisories', 'advisory', 'UPDATE advisory SET source = url_tokens_hide(source)',
+     'source <> url_tokens_hide(source)');

@@ -97,10 +97,10 @@ static void record_gaps(struct affected *f)
 
 static void quiet_source_gaps(struct affected *f, const json_t *outdated)
 {
-    const json_t *url;
+    const json_t *followed = advisory_sources_followed(f->reader, f->arena), *url;
     size_t i;
 
-    json_array_foreach (advisory_sources_followed(f->reader), i, url) {
+    json_array_foreach (followed, i, url) {
         struct advisory_source source = advisory_source_get(f->reader, f->arena, json_string_value(url));
         if (!advisory_source_is_quiet(&source) || json_has_text(outdated, source.name))
             continue;

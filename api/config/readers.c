@@ -85,7 +85,8 @@ static void on_identified(struct http_request *req, enum err e, const struct why
         /* These handlers mask addresses, unless the caller has another right to see them. */
         bool needs_real_caller = route->handler == webhooks_get || route->handler == webhooks_list ||
                                  route->handler == repositories_get || route->handler == presets_get ||
-                                 route->handler == presets_list;
+                                 route->handler == presets_list || route->handler == settings_get ||
+                                 route->handler == settings_section_get;
         if (route->method == HTTP_M_GET && !needs_real_caller)
             principal_widen(req);
     } else if (e == OK && !may(req->principal, route->permission)) {

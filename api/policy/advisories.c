@@ -105,7 +105,7 @@ static json_t *source_json(struct meta_reader *r, struct advisory_source s, bool
 void advisory_sources_get(struct http_request *req)
 {
     struct meta_reader *r = worker_of(req)->reader;
-    const json_t *urls = advisory_sources_followed(r), *url;
+    const json_t *urls = advisory_sources_followed(r, &req->arena), *url;
     struct advisory_source *all;
     unsigned count = advisory_sources(r, &req->arena, &all);
     json_t *items = json_array();

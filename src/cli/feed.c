@@ -12,6 +12,7 @@
 #include "pantera/base/text.h"
 #include "pantera/base/url.h"
 #include "pantera/base/url_mask.h"
+#include "pantera/base/url_token.h"
 #include "pantera/format/osv.h"
 #include "src/cli/cli.h"
 
@@ -215,13 +216,13 @@ int cli_block_import(struct cli *cli, int argc, char **argv)
     return code;
 }
 
-/* Every reader of a finding sees its source, so the name has no credentials, query or local folders. */
+/* Every reader of a finding sees its source, so the name has no secrets, query or local folders. */
 static const char *source_name(struct arena *a, const char *place)
 {
     if (!url_after_scheme(place))
         return basename(arena_strdup(a, place));
     const char *url = url_without_credentials(a, place, NULL);
-    return arena_strndup(a, url, strcspn(url, "?#"));
+    return url_tokens_hide(a, arena_strndup(a, url, strcspn(url, "?#")), url);
 }
 
 int cli_advisory_import(struct cli *cli, int argc, char **argv)

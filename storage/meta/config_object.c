@@ -65,7 +65,7 @@ static const struct object_kind {
       "WHERE s.name = 'presets' AND p.key = ?1",
       NULL },
     { "setting",
-      "SELECT ifnull((SELECT nullif(value, '[]') FROM setting "
+      "SELECT ifnull((SELECT nullif(config_unseal(value), '[]') FROM setting "
       "WHERE name = iif(?1 IN ('jwt', 'auth-settings'), 'auth_settings', ?1)), '{}'), 0",
       NULL },
     { 0 },

@@ -91,7 +91,8 @@ static const struct place {
       "UPDATE webhook SET old_secret = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_webhook, false },
     { "SELECT id, '', url FROM webhook WHERE " BEHIND_ID,
       "UPDATE webhook SET url = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_webhook, false },
-    { "SELECT 0, name, value FROM setting WHERE name = 'presets' AND name > ?2",
+    { "SELECT 0, name, value FROM setting WHERE name IN ('advisories', 'presets') AND name > ?2 ORDER BY "
+      "name",
       "UPDATE setting SET value = ?3 WHERE ?1 = 0 AND name = ?2", aad_of_repository, true },
     { "SELECT id, '', digest FROM storage_key WHERE " BEHIND_ID,
       "UPDATE storage_key SET digest = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_storage_key, false },

@@ -11,6 +11,7 @@
 #include "pantera/base/release.h"
 #include "pantera/base/text.h"
 #include "pantera/base/url_mask.h"
+#include "pantera/base/url_token.h"
 #include "pantera/meta/sealed_url.h"
 #include "storage/meta/internal.h"
 
@@ -135,6 +136,17 @@ const char *url_reseal(struct txn *t, const char *stored)
 
 /* --- the URLs in a configuration --- */
 
+/* The URL of a feed is also the name of its source, so only a token in it is kept secret. */
+static void feed_urls_collect(const json_t *sources, json_t *urls)
+{
+    json_t *url;
+    size_t i;
+
+    json_array_foreach (sources, i, url)
+        if (mask_length(json_string_value(url)) || url_has_token(json_string_value(url)))
+            json_array_append(urls, url);
+}
+
 /* NOLINTNEXTLINE(misc-no-recursion): as deep as the configuration, whose nesting is limited */
 static void urls_collect(const json_t *value, json_t *urls)
 {
@@ -147,6 +159,8 @@ static void urls_collect(const json_t *value, json_t *urls)
     json_object_foreach ((json_t *)value, name, child) {
         if (json_is_string(child) && strcmp(name, "url") == 0)
             json_array_append(urls, child);
+        else if (strcmp(name, "sources") == 0)
+            feed_urls_collect(child, urls);
         else
             urls_collect(child, urls);
     }
@@ -252,6 +266,11 @@ static const char *function_url_seal(struct txn *t, const char *stored)
     return url_needs_seal(t, stored) ? url_seal(t, stored) : stored;
 }
 
+static const char *function_url_tokens_hide(struct txn *t, const char *url)
+{
+    return url_tokens_hide(txn_arena(t), url, url);
+}
+
 static const char *config_map(struct txn *t, const char *stored, url_function *function)
 {
     struct arena *a = txn_arena(t);
@@ -298,6 +317,11 @@ static void sql_url_comparable(sqlite3_context *context, int count, sqlite3_valu
     function_call(context, arguments[0], function_url_comparable);
 }
 
+static void sql_url_tokens_hide(sqlite3_context *context, int count, sqlite3_value **arguments)
+{
+    function_call(context, arguments[0], function_url_tokens_hide);
+}
+
 static void sql_config_seal(sqlite3_context *context, int count, sqlite3_value **arguments)
 {
     function_call(context, arguments[0], function_config_seal);
@@ -317,6 +341,7 @@ void url_functions_register(struct connection *c)
         { "url_seal", sql_url_seal },
         { "url_unseal", sql_url_unseal },
         { "url_comparable", sql_url_comparable },
+        { "url_tokens_hide", sql_url_tokens_hide },
         { "config_seal", sql_config_seal },
         { "config_unseal", sql_config_unseal },
     };

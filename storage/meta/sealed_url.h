@@ -6,7 +6,8 @@
  *
  * Queries can still see the host. Reads open the URL, so only storage/meta knows this form. A URL that no key
  * opens is read as its mask. Statements can call url_seal, url_unseal, config_seal and config_unseal; the
- * last two take JSON, and change each member "url". The sealing functions are only for rewrites.
+ * last two take JSON, and change each member "url", and each URL with a token in a list "sources" of advisory
+ * feeds. The sealing functions and url_tokens_hide are only for rewrites.
  * To tell whether two stored URLs are the same, compare what url_comparable returns for them. */
 #ifndef STORAGE_META_SEALED_URL_H
 #define STORAGE_META_SEALED_URL_H

@@ -7,11 +7,14 @@
 #include <string.h>
 
 #include "pantera/base/gen.h"
+#include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/advisories/advisory.h"
 #include "storage/meta/accounts/repo_grants.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/internal.h"
 #include "storage/meta/ops.h"
+#include "storage/meta/sealed_url.h"
 #include "storage/meta/sql.h"
 
 json_t *setting_get(struct meta_reader *r, const char *name)
@@ -95,6 +98,10 @@ enum err op_setting_merge(struct txn *t, const json_t *args, json_t **ret_result
     if (!json_is_object(value)) {
         json_decref(value);
         value = json_object();
+    }
+    if (strcmp(name, ADVISORIES_SETTING) == 0) {
+        patch = json_in(txn_arena(t), json_deep_copy(patch));
+        config_urls_seal(t, patch, value);
     }
     json_object_foreach (patch, key, item) {
         if (strcmp(name, COMPONENTS_SETTING) == 0)

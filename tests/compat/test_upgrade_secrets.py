@@ -4,13 +4,14 @@ from contextlib import closing
 
 from backup_site import BackupSite
 from listeners import LOOPBACK, listening_addresses
+from osv_feeds import osv_record, osv_zip
 from pantera import wait_until
 from replicas import select
 from secret_urls import chart_offer, echo, tables_with
 from upgrades import TODAY, make_leader, replace, run_release, wait_state
 from upstream import Upstream
 
-TOKEN = "TokenInThePath1234"
+TOKEN = "Zk3vQ9xT2mLp7RwB"
 
 
 def configure(admin, up, name):
@@ -40,6 +41,10 @@ def test_urls_are_encrypted_once_the_upgrade_is_finalized(make_cluster):
         up.faults[f"{TOKEN}/hook"] = echo(404)
         admin = old.admin()
         configure(admin, up, "before")
+        up.files[f"{TOKEN}/all.zip"] = osv_zip([osv_record("GHSA-1", "weak")])
+        feeds = {"sources": [f"{up.url}/{TOKEN}/all.zip"]}
+        admin.must("PUT", "/settings/advisories", feeds)
+        wait_until("the feed", lambda: admin.must("GET", "/advisory-sources")["items"][0]["updated"])
         admin.must("POST", "/blocks", {"format": "npm", "package": "bad", "reason": "an event"})
         wait_until("a failed delivery", lambda: "webhook_delivery" in tables_with(old, TOKEN))
         admin.must("PUT", "/webhooks/before", {"url": f"{up.url}/{TOKEN}/hook", "enabled": False})
@@ -48,8 +53,9 @@ def test_urls_are_encrypted_once_the_upgrade_is_finalized(make_cluster):
         make_leader(admin, new)
         configure(admin.at(new), up, "mixed")
         assert_readable(admin, up, "mixed")
+        assert b"/xxx-" not in admin.get("/mixed/index.yaml").body  # 0.8.0 could not follow such a link.
         assert tables_with(new, TOKEN) >= {"repository", "setting", "webhook",
-                                          "upstream", "served_entry"}
+                                          "upstream", "served_entry", "advisory", "advisory_source"}
 
         for node in old, other:
             replace(node, TODAY)
@@ -60,6 +66,13 @@ def test_urls_are_encrypted_once_the_upgrade_is_finalized(make_cluster):
         for node in nodes:
             assert_readable(admin.at(node), up, "before")
         assert up.count(f"{TOKEN}/lib-1.0.0.tgz") == 2
+        [source] = admin.must("GET", "/advisory-sources")["items"]
+        assert (source["followed"], source["records"], source["covers"]) == (True, 1, ["npm"])
+        assert admin.must("GET", "/settings/advisories")["sources"] == feeds["sources"]
+
+        # A cached index is fetched again although it has not changed, because it still has the token.
+        admin.must("PATCH", "/repositories/before", {"repo": {"cache": {"metadata": {"ttl": "0s"}}}})
+        wait_until("the new copy", lambda: TOKEN.encode() not in admin.get("/before/index.yaml").body)
 
 
 def test_an_existing_node_keeps_listening_on_all_addresses(make_node):

@@ -190,8 +190,8 @@ bool config_node_is_null(const struct config_file *file, const json_t *node);
 const char *config_unknown_key(struct arena *a, const char *key, json_t *known); /* the message */
 void config_understand(struct config_run *run, struct config_item *o);           /* `written` → `wanted` */
 bool config_is_secret(const struct config_item *o, const char *key);
-/* The address of a chat's webhook is enough to post there. */
-bool config_is_secret_address(const struct config_item *o, const char *key);
+bool config_is_secret_address(const struct config_item *o, const char *key, const char *url);
+bool config_is_address(const struct config_item *o, const char *key);
 bool config_has_reference(const char *text);
 /* Replaces ${NAME} and ${file:PATH}. NOT_FOUND: one has no value. */
 enum err config_expand(struct config_run *run, struct config_item *o, const char *text, const char **ret,

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "pantera/base/url_mask.h"
+#include "pantera/base/url_token.h"
 #include "pantera/meta/secret.h"
 #include "src/cli/config/config.h"
 
@@ -79,6 +80,19 @@ static bool is_secret(const struct comparison *c, struct compared at)
     return c->secrets != SECRETS_NONE && secret_key(at.key);
 }
 
+/* Returns a new reference. */
+static json_t *feeds_show(struct arena *a, const json_t *urls)
+{
+    json_t *shown = json_array(), *url;
+    size_t i;
+
+    json_array_foreach (urls, i, url) {
+        const char *text = json_string_value(url);
+        json_array_append_new(shown, url_has_token(text) ? json_string(url_mask(a, text)) : json_incref(url));
+    }
+    return shown;
+}
+
 /* `value` is at.before or at.after. Returns a new reference, or NULL. */
 static json_t *value_show(struct comparison *c, struct compared at, json_t *value)
 {
@@ -86,6 +100,8 @@ static json_t *value_show(struct comparison *c, struct compared at, json_t *valu
         return NULL;
     if (is_secret(c, at) && (json_is_string(at.before) || json_is_string(at.after)))
         return json_string("***");
+    if (json_is_array(value) && strcmp(at.key, "sources") == 0 && !node_has_reference(c->arena, at.written))
+        return feeds_show(c->arena, value);
     bool hides_url = c->urls == URLS_MASKED || (c->urls == URLS_MASKED_BEFORE && value == at.before);
     if ((hides_url && strcmp(at.key, "url") == 0) || node_has_reference(c->arena, at.written))
         return referenced_value_show(c->arena, at.key, value);

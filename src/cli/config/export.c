@@ -55,7 +55,7 @@ static json_t *reference_new(struct exporter *e, const char *key)
 static bool is_referenced(struct exporter *e, const char *key, const char *text)
 {
     return config_is_secret(e->object, key) ||
-           (config_is_secret_address(e->object, key) && !url_is_masked(e->run->arena, text));
+           (config_is_secret_address(e->object, key, text) && !url_is_masked(e->run->arena, text));
 }
 
 /* Returns a new reference. */
@@ -74,7 +74,7 @@ static json_t *value_export(struct exporter *e, const char *key, json_t *value)
     for (const char **member = keys_sorted(e->run->arena, value); *member; member++)
         json_object_set_new(copy, *member, value_export(e, *member, json_object_get(value, *member)));
     json_array_foreach (value, i, item)
-        json_array_append_new(copy, value_export(e, "", item));
+        json_array_append_new(copy, value_export(e, key, item));
     return copy;
 }
 

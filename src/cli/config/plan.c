@@ -223,9 +223,12 @@ static void change_settle(struct config_run *run, struct config_item *o)
         o->verdict.warnings = NULL;
         return;
     }
-    if (o->kind == CONFIG_SETTING)
+    if (o->kind == CONFIG_SETTING) {
         unset_settings_drop(run, o);
-    masked_member_compare(run, o, o->kind == CONFIG_REPOSITORY ? "remotes" : "url");
+        masked_member_compare(run, o, "sources");
+    } else {
+        masked_member_compare(run, o, o->kind == CONFIG_REPOSITORY ? "remotes" : "url");
+    }
     config_differences(run, o);
 }
 

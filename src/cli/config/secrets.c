@@ -7,6 +7,8 @@
 
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url_mask.h"
+#include "pantera/base/url_token.h"
 #include "pantera/meta/secret.h"
 #include "src/cli/config/config.h"
 
@@ -19,9 +21,17 @@ bool config_is_secret(const struct config_item *o, const char *key)
     return config_kinds[o->kind].has_secrets && secret_key(key);
 }
 
-bool config_is_secret_address(const struct config_item *o, const char *key)
+bool config_is_address(const struct config_item *o, const char *key)
 {
-    return o->kind == CONFIG_WEBHOOK && strcmp(key, "url") == 0;
+    return strcmp(key, o->kind == CONFIG_SETTING ? "sources" : "url") == 0;
+}
+
+/* The URL of a chat's webhook is enough to post there. Other URLs are only secret if they have a token. */
+bool config_is_secret_address(const struct config_item *o, const char *key, const char *url)
+{
+    if (!url || !config_is_address(o, key))
+        return false;
+    return o->kind == CONFIG_WEBHOOK || url_has_token(url) || url_has_credentials(url);
 }
 
 bool config_has_reference(const char *text)

@@ -11,6 +11,7 @@
 #include "pantera/base/schema.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/typed.h"
+#include "pantera/base/url_token.h"
 #include "src/cli/config/config.h"
 
 /* Stands for a secret that a check does not have. It is base64, and long enough for every password policy. */
@@ -136,7 +137,8 @@ static json_t *unknown_url_read(struct config_item *o, struct value_place at, co
     cli_say("%s:%d: note: %s, so this address is not compared", o->file->path, line, why->text);
     if (at.current)
         return json_incref(at.current);
-    return json_string("https://unknown.invalid");
+    return json_string(o->kind == CONFIG_SETTING ? "https://unknown.invalid/all.zip"
+                                                 : "https://unknown.invalid");
 }
 
 /* Expands the references in a scalar, and gives it its type. Most branches deal with a reference that has no
@@ -155,7 +157,7 @@ static json_t *scalar_read(struct config_run *run, struct config_item *o, struct
         return NULL; /* a webhook keeps its own */
     if (is_secret && !needs_secrets && e == ERR_NOT_FOUND && !config_schema_allows(at.schema, "boolean"))
         return json_string(SECRET_STAND_IN);
-    if (e == ERR_NOT_FOUND && run->judge == CONFIG_PREVIEW && strcmp(at.key, "url") == 0)
+    if (e == ERR_NOT_FOUND && run->judge == CONFIG_PREVIEW && config_is_address(o, at.key))
         return unknown_url_read(o, at, &why);
     if (e == ERR_NOT_FOUND && run->judge == CONFIG_OFFLINE) {
         cli_say("%s:%d: note: %s, so only the keys and types of this object are checked", o->file->path,
@@ -163,7 +165,8 @@ static json_t *scalar_read(struct config_run *run, struct config_item *o, struct
         o->has_unknown_value = true;
         return NULL;
     }
-    bool can_keep = e == ERR_NOT_FOUND && (is_secret || config_is_secret_address(o, at.key)) && o->current &&
+    bool is_secret_address = config_is_secret_address(o, at.key, json_string_value(at.current));
+    bool can_keep = e == ERR_NOT_FOUND && (is_secret || is_secret_address) && o->current &&
                     (at.current || config_kinds[o->kind].unseen_secret);
     if (can_keep && cli_option(run->cli, "keep-secrets"))
         return json_incref(at.current); /* its mask, or nothing */
@@ -220,12 +223,35 @@ static json_t *mapping_read(struct config_run *run, struct config_item *o, struc
     return value;
 }
 
-/* A remote keeps its secret when it moves within the list. */
-static json_t *current_item(const json_t *items, const json_t *node, size_t position)
+/* Returns the positions of the remotes or feeds whose URL passes the test. */
+static json_t *positions_find(struct arena *a, const json_t *items, bool (*test)(const char *url))
 {
-    json_t *item;
+    json_t *positions = json_in(a, json_array()), *item;
     size_t i;
 
+    json_array_foreach (items, i, item)
+        if (test(json_string_value(json_is_object(item) ? json_object_get(item, "url") : item)))
+            json_array_append_new(positions, json_integer((json_int_t)i));
+    return positions;
+}
+
+/* A remote keeps its secret when it moves within the list. URLs with a token are matched to the references in
+ * their order. If a reference is gone, nothing tells which. */
+static json_t *current_item(struct arena *a, const json_t *items, const json_t *nodes, size_t position)
+{
+    const json_t *node = json_array_get(nodes, position);
+    json_t *with_token = positions_find(a, items, url_has_token), *references = NULL, *item;
+    size_t i;
+
+    if (json_array_size(with_token))
+        references = positions_find(a, nodes, config_has_reference);
+    json_array_foreach (references, i, item) {
+        if ((size_t)json_integer_value(item) != position)
+            continue;
+        if (json_array_size(references) != json_array_size(with_token))
+            return NULL;
+        return json_array_get(items, (size_t)json_integer_value(json_array_get(with_token, i)));
+    }
     json_array_foreach (items, i, item)
         if (json_equal(json_object_get(item, "url"), json_object_get(node, "url")))
             return item;
@@ -247,7 +273,7 @@ static json_t *value_read(struct config_run *run, struct config_item *o, struct 
     size_t i;
     json_array_foreach (at.node, i, node) {
         struct value_place item = { at.key, node, json_object_get(at.schema, "items"),
-                                    current_item(at.current, node, i) };
+                                    current_item(run->arena, at.current, at.node, i) };
         json_array_append_new(list, value_read(run, o, item));
     }
     return list;

@@ -29,7 +29,7 @@ enum {
 struct follower {
     struct job *job;
     struct upstream *upstream;
-    const char *url;
+    const char *url, *source; /* Only requests get the URL, because it can have a token. */
     json_t *position;
     struct buf batch;
     unsigned batch_count;
@@ -74,7 +74,7 @@ static enum err batch_store(struct follower *f, struct why *why)
     enum err e = osv_read(&a, &f->batch, false, &read, why);
     if (e == OK) {
         results_note(f, read);
-        args = json_pack("{s:s, s:b, s:O}", "source", f->url, "followed", true, "records",
+        args = json_pack("{s:s, s:b, s:O}", "source", f->source, "followed", true, "records",
                          json_object_get(read, "records"));
     }
     arena_release(&a);
@@ -244,27 +244,30 @@ static enum err changes_follow(struct follower *f, const json_t *files, struct w
 
 /* --- sources --- */
 
-static enum err source_report(struct job *j, const char *url, const char *problem, const char *position,
+static enum err source_report(struct job *j, const char *source, const char *problem, const char *position,
                               struct why *why)
 {
     return job_propose(j, "advisory.report",
-                       json_pack("{s:s, s:o, s:s*}", "source", url, "problem",
+                       json_pack("{s:s, s:o, s:s*}", "source", source, "problem",
                                  json_text_foreign(problem, strlen(problem)), "position", position),
                        NULL, why);
 }
 
 static enum err source_follow(struct job *j, struct upstream *upstream, const char *url, struct why *why)
 {
-    json_t *position = json_loads(advisory_source_get(j->worker.reader, &j->arena, url).position, 0, NULL);
-    struct follower f = {
-        .job = j, .upstream = upstream, .url = url, .newest_ms = number_at(position, "cursor_ms")
-    };
+    const char *source = advisory_source_name(j->worker.reader, &j->arena, url);
+    json_t *position = json_loads(advisory_source_get(j->worker.reader, &j->arena, source).position, 0, NULL);
+    struct follower f = { .job = j,
+                          .upstream = upstream,
+                          .url = url,
+                          .source = source,
+                          .newest_ms = number_at(position, "cursor_ms") };
     struct why cause = { "" };
 
     f.position = json_in(&j->arena, position ? position : json_object());
     if (!json_flag_at(f.position, "has_relations"))
         f.position = json_in(&j->arena, json_pack("{s:b}", "has_relations", true));
-    json_object_set_new(j->progress, "source", json_string(url));
+    json_object_set_new(j->progress, "source", json_string(source));
     buf_init(&f.batch, (size_t)2 * OSV_FILE_MOST);
     const json_t *files = changes_get(&f);
     enum err e = files ? changes_follow(&f, files, &cause) : archive_follow(&f, &cause);
@@ -272,8 +275,8 @@ static enum err source_follow(struct job *j, struct upstream *upstream, const ch
     if (job_step(j, why) != OK)
         return ERR_CANCELED;
     if (e != OK) {
-        job_lose(j, "%s (%s)", url, why_text(&cause, e));
-        return source_report(j, url, why_text(&cause, e), NULL, why);
+        job_lose(j, "%s (%s)", source, why_text(&cause, e));
+        return source_report(j, source, why_text(&cause, e), NULL, why);
     }
     json_object_set_new(f.position, "cursor_ms", json_integer(f.newest_ms));
     if (f.skipped)
@@ -281,21 +284,23 @@ static enum err source_follow(struct job *j, struct upstream *upstream, const ch
                             json_sprintf("%lld malformed, first %s", (long long)f.skipped, f.first_skipped));
     else if (f.records)
         json_object_del(f.position, "skipped");
-    return source_report(j, url, json_get_text(f.position, "skipped"),
+    return source_report(j, source, json_get_text(f.position, "skipped"),
                          json_text(&j->arena, json_incref(f.position)), why);
 }
 
 enum err job_advisories(struct job *j, struct why *why)
 {
-    const json_t *urls = json_in(&j->arena, json_deep_copy(advisory_sources_followed(j->worker.reader)));
+    const json_t *urls = advisory_feed_urls(j->worker.reader, &j->arena);
     struct client *client = client_new(&j->worker.loop);
     struct upstream *upstream = upstream_new(&j->worker.loop, client);
     enum err e = OK;
 
     /* Noting the attempts first keeps a canceled job from starting again at once. */
     for (size_t i = 0; e == OK && i < json_array_size(urls); i++) {
-        const char *url = json_string_value(json_array_get(urls, i));
-        e = source_report(j, url, advisory_source_get(j->worker.reader, &j->arena, url).problem, NULL, why);
+        const char *source =
+            advisory_source_name(j->worker.reader, &j->arena, json_string_value(json_array_get(urls, i)));
+        e = source_report(j, source, advisory_source_get(j->worker.reader, &j->arena, source).problem, NULL,
+                          why);
     }
     for (size_t i = 0; e == OK && i < json_array_size(urls); i++)
         e = source_follow(j, upstream, json_string_value(json_array_get(urls, i)), why);
@@ -307,7 +312,7 @@ enum err job_advisories(struct job *j, struct why *why)
 bool advisory_sources_due(struct meta_reader *r, struct arena *a)
 {
     int64_t interval_ms = advisory_sources_interval_ms(r);
-    const json_t *urls = advisory_sources_followed(r), *url;
+    const json_t *urls = advisory_sources_followed(r, a), *url;
     size_t i;
 
     json_array_foreach (urls, i, url)

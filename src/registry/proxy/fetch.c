@@ -87,7 +87,7 @@ static bool on_data(struct upstream_request *r, const void *data, size_t size)
         return false;
     }
     struct why why;
-    enum err e = intake_add(f, data, size, &why);
+    enum err e = f->concealer ? conceal_add(f, data, size, &why) : intake_add(f, data, size, &why);
     if (e) {
         flight_end(f, e, &why);
         return true;
@@ -233,7 +233,7 @@ static void head_keep(struct flight *f, struct upstream_request *r)
 {
     f->etag = kept(f, upstream_header(r, "etag"));
     f->last_modified = kept(f, upstream_header(r, "last-modified"));
-    f->final_url = kept(f, r->url);
+    f->final_url = conceal_url(f, kept(f, r->url));
     const char *asked =
         url_is_web(r->path) ? r->path : arena_printf(&f->arena, "%s/%s", f->remote_url, r->path);
     f->asked_url = strcmp(asked, r->url) != 0 ? kept(f, asked) : NULL;
@@ -268,6 +268,7 @@ static void ask_refuse(struct flight *f, enum err e, const struct why *why)
 
 static void head_accept(struct flight *f, int64_t length, const char *text)
 {
+    conceal_begin(f);
     struct digest_values wanted = flight_wanted_digests(f);
     const struct repo *repo = flight_repo(f);
 
@@ -283,7 +284,7 @@ static void head_accept(struct flight *f, int64_t length, const char *text)
         f->lifetime_ms = lifetime_of_response(f, repo);
         validation_begin(f, kept(f, upstream_header(&f->request, "content-type")));
         intake_stage(f, repo, f->next_page ? -1 : length);
-        intake_begin(f, text);
+        intake_begin(f, conceal_url(f, text));
         reconnect_note_head(f);
         ask_enter(f, ASK_ACCEPTED);
         flight_show_head(f, f->request.length, &wanted);
@@ -566,7 +567,12 @@ static void head_handle(struct flight *f)
 /* The body of a good response has ended. */
 static void body_handle(struct flight *f)
 {
-    if (has_other_length(f)) {
+    struct why why;
+    enum err e = f->concealer && !f->next_page ? conceal_finish(f, &why) : OK;
+
+    if (e != OK) {
+        flight_again(f, e, &why);
+    } else if (has_other_length(f)) {
         flight_differs(f);
     } else if (f->reconnect.active && f->position < f->view.length) {
         rest_ask_again(f);
@@ -635,6 +641,8 @@ static void conditions_add(struct flight *f, const char **headers, unsigned *n)
         upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.file.path, &row) ||
         strcmp(row.remote, f->remote_url) != 0)
         return;
+    if (row.url && strcmp(conceal_url(f, row.url), row.url) != 0)
+        return; /* The copy is from before the upgrade, and still has the token. */
     if (row.etag)
         headers[(*n)++] = arena_printf(&f->arena, "If-None-Match: %s", row.etag);
     if (row.last_modified)
@@ -740,7 +748,7 @@ void flight_next(struct flight *f)
         conditions_add(f, headers, &n);
     f->request = (struct upstream_request){
         .remote = remote,
-        .path = url_at_remote(f),
+        .path = conceal_undo(f, url_at_remote(f)),
         .headers = headers,
         .method = flight_bodiless(f) && !f->bodily ? "HEAD" : NULL,
         .caller = f->order.caller,

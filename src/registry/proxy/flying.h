@@ -169,6 +169,7 @@ struct flight {
     unsigned unproven_ends;     /* answers that only the end of their connection has ended */
     int64_t unproven_size;      /* of the last of them */
     struct validation validation;
+    struct concealer *concealer; /* conceal.c; NULL: the bytes stay as they are */
     struct stage *stage;
     bool refills; /* The stage was begun late, so it gets its bytes from the scratch file. */
     struct scratch_job *refill_job;
@@ -225,6 +226,14 @@ bool intake_forget(struct flight *f);
 /* The scratch file has failed. Only an index can do without it. */
 void intake_scratch_failed(struct flight *f, enum err e, const struct why *why);
 void flight_pump(struct flight *f); /* moves the bytes on as far as possible now */
+
+/* conceal.c */
+const char *conceal_url(struct flight *f, const char *url);
+const char *conceal_undo(struct flight *f, const char *url); /* for a request to the current remote */
+void conceal_begin(struct flight *f); /* sets f->concealer if it applies; the next two need that */
+enum err conceal_add(struct flight *f, const char *data, size_t size, struct why *why); /* as intake_add */
+enum err conceal_finish(struct flight *f, struct why *why); /* after the last byte */
+void conceal_drop(struct flight *f);
 
 /* fetch.c */
 void flight_ask_resume(struct flight *f);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sends a request to a proxy's first remote and passes the response
  * back, whatever its status. Nothing is stored. One piece of the response is in memory at a
- * time. Error pages often repeat the URL, whose path can be a token, so they are masked first. */
+ * time. Error pages often repeat the URL, whose path can be a token, so they are masked first. If the
+ * path has a token, other responses are collected whole, to hide it in their links. */
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -11,6 +12,7 @@
 #include "pantera/base/memory.h"
 #include "pantera/base/text.h"
 #include "pantera/base/url_mask.h"
+#include "pantera/base/url_token.h"
 #include "pantera/http/record.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/registry/denied.h"
@@ -46,6 +48,8 @@ struct forward {
         const char *type;
         bool is_readable;
     } page;
+    bool conceals; /* The response is sent when it is complete. */
+    const char *content_type;
     bool asking, begun, writing, paused, over, broken, lacks_memory;
 };
 
@@ -115,9 +119,10 @@ static bool on_data(struct upstream_request *r, const void *data, size_t size)
         w->page.is_readable = buf_add(&w->collected, data, size) == OK;
     else
         w->page.is_readable = false;
+    bool collects = w->read || w->conceals;
     w->lacks_memory =
-        w->lacks_memory || (w->read && w->collected.length + size > PIECE && !memory_has_room(size));
-    if (w->read && (w->lacks_memory || buf_add(&w->collected, data, size) != OK))
+        w->lacks_memory || (collects && w->collected.length + size > PIECE && !memory_has_room(size));
+    if (collects && (w->lacks_memory || buf_add(&w->collected, data, size) != OK))
         upstream_cancel(r);
     if (!w->req || !w->begun)
         return true;
@@ -178,6 +183,11 @@ static void on_head(struct upstream_request *r)
     }
     for (size_t i = 0; i < sizeof of_content / sizeof *of_content; i++)
         header_pass_on(w, of_content[i], false);
+    w->content_type = arena_strdup_or_null(&w->arena, type);
+    w->conceals = r->status == 200 && w->req->method != HTTP_M_HEAD && url_has_token(w->remote.url) &&
+                  !upstream_header(r, "content-encoding");
+    if (w->conceals)
+        return;
     w->begun = true;
     http_reply_begin(w->req, r->status, type, r->length);
 }
@@ -191,6 +201,18 @@ static void error_page_send(struct forward *w)
         text = url_echoes_mask(&w->arena, arena_strndup(&w->arena, w->collected.data, w->collected.length),
                                w->remote.url);
     http_reply(w->req, w->page.status, w->page.type, text, strlen(text));
+}
+
+static void collected_pass_on(struct forward *w)
+{
+    struct buf *text = &w->collected;
+
+    if (text->length > 0)
+        links_tokens_hide(text->data, text->length, w->remote.url, w->remote.url);
+    if (w->read)
+        w->read(w->req, OK, NULL, text->data, text->length, w->read_arg);
+    else
+        http_reply(w->req, 200, w->content_type, text->length ? text->data : "", text->length);
 }
 
 static void on_done(struct upstream_request *r)
@@ -208,8 +230,8 @@ static void on_done(struct upstream_request *r)
             reply_fail(w->req, memory_refuse(&r->why), &r->why);
         return;
     }
-    if (w->read && r->status == 200 && r->outcome == UPSTREAM_OK) {
-        w->read(w->req, OK, NULL, w->collected.data, w->collected.length, w->read_arg);
+    if ((w->read || w->conceals) && r->status == 200 && r->outcome == UPSTREAM_OK) {
+        collected_pass_on(w);
         return;
     }
     if (w->read && (r->status == 405 || r->status == 501)) { /* how a file server says that it lacks an API */
@@ -232,6 +254,15 @@ static void on_done(struct upstream_request *r)
     forward_end(w);
 }
 
+/* The URL may come from an index. The query is the client's, and an upstream could repeat a token in it. */
+static const char *path_with_tokens(struct forward *w)
+{
+    const char *query = w->path + strcspn(w->path, "?");
+    const char *link = arena_strndup(&w->arena, w->path, (size_t)(query - w->path));
+
+    return arena_printf(&w->arena, "%s%s", url_tokens_restore(&w->arena, link, w->remote.url), query);
+}
+
 static void forward_ask(struct forward *w)
 {
     const char *headers[8];
@@ -248,7 +279,7 @@ static void forward_ask(struct forward *w)
     headers[n] = NULL;
     w->request = (struct upstream_request){
         .remote = &w->remote,
-        .path = w->path,
+        .path = path_with_tokens(w),
         .method = w->method,
         .headers = headers,
         .body = w->body,

@@ -197,6 +197,7 @@ void flight_pump(struct flight *f)
 void intake_drop(struct flight *f)
 {
     relay_close(f);
+    conceal_drop(f);
     scratch_stop(f);
     stage_drop(f->stage);
     f->stage = NULL;

@@ -75,13 +75,13 @@ bool advisories_are_stale(struct meta_reader *r, const char *type)
     bool is_stale = false, has_working_feed = false;
     struct arena a;
 
+    arena_init(&a);
     int64_t oldest_ms = clock_wall_ms() - advisory_sources_interval_ms(r) - OVERDUE_MAX_MS;
-    const json_t *followed = advisory_sources_followed(r);
+    const json_t *followed = advisory_sources_followed(r, &a);
     struct sql *q = sql_read(r, "SELECT name, updated_ms, position = '' OR updated_ms > tried_ms "
                                 "FROM advisory_source s WHERE updated_ms AND EXISTS "
                                 "(SELECT 1 FROM advisory_coverage WHERE source = s.name AND family = ?) "
                                 "ORDER BY updated_ms DESC");
-    arena_init(&a);
     sql_with(q, type_family(&a, type));
     while (!is_stale && sql_row(q)) {
         bool is_by_hand = sql_int(q, 2) != 0;
@@ -129,7 +129,8 @@ const char *advisories_age_warning(struct meta_reader *r, const char *type)
     size_t i;
 
     arena_init(&a);
-    json_array_foreach (advisory_sources_followed(r), i, url) {
+    const json_t *followed = advisory_sources_followed(r, &a);
+    json_array_foreach (followed, i, url) {
         struct advisory_source source = advisory_source_get(r, &a, json_string_value(url));
         if (!json_has_text(json_in(&a, advisory_source_families(r, source.name)), type_family(&a, type)))
             continue;
@@ -161,7 +162,8 @@ json_t *advisory_sources_outdated(struct meta_reader *r, struct arena *a)
     struct advisory_source *all;
     size_t i;
 
-    json_array_foreach (advisory_sources_followed(r), i, url) {
+    const json_t *followed = advisory_sources_followed(r, a);
+    json_array_foreach (followed, i, url) {
         struct advisory_source source = advisory_source_get(r, a, json_string_value(url));
         json_array_extend(followed_families, json_in(a, advisory_source_families(r, source.name)));
         if (*source.problem || !source.updated_ms)

@@ -9,16 +9,19 @@
 #include <string.h>
 #include <strings.h>
 
+#include "pantera/base/release.h"
 #include "pantera/base/text.h"
 #include "pantera/base/json.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/url.h"
+#include "pantera/base/url_token.h"
 #include "pantera/meta/advisories/advisory.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/setting.h"
 #include "pantera/meta/policy/third_party.h"
 #include "storage/meta/advisories/aliases.h"
+#include "storage/meta/sealed_url.h"
 #include "storage/meta/sql.h"
 
 static const char *const severity_names[] = { "unknown", "low", "medium", "high", "critical" };
@@ -420,7 +423,26 @@ struct advisory_source advisory_source_get(struct meta_reader *r, struct arena *
     return (struct advisory_source){ .name = name, .problem = "", .position = "" };
 }
 
-const json_t *advisory_sources_followed(struct meta_reader *r)
+json_t *advisory_feed_urls(struct meta_reader *r, struct arena *a)
 {
-    return json_object_get(setting_now(r, ADVISORIES_SETTING), "sources");
+    json_t *setting = json_in(a, json_deep_copy(setting_now(r, ADVISORIES_SETTING)));
+
+    config_urls_unseal(setting);
+    return json_object_get(setting, "sources");
+}
+
+/* Until the upgrade is finalized, the rows have the whole URL. */
+const char *advisory_source_name(struct meta_reader *r, struct arena *a, const char *url)
+{
+    return meta_reader_schema(r) > SCHEMA_FLOOR ? url_tokens_hide(a, url, url) : url;
+}
+
+const json_t *advisory_sources_followed(struct meta_reader *r, struct arena *a)
+{
+    json_t *names = advisory_feed_urls(r, a), *name;
+    size_t i;
+
+    json_array_foreach (names, i, name)
+        json_string_set(name, advisory_source_name(r, a, json_string_value(name)));
+    return names;
 }

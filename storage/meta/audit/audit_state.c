@@ -8,6 +8,7 @@
 #include "pantera/base/digest.h"
 #include "pantera/base/text.h"
 #include "pantera/base/url_mask.h"
+#include "pantera/meta/advisories/advisory.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/secret.h"
 #include "storage/meta/artifacts/objects.h"
@@ -199,6 +200,8 @@ json_t *audit_setting(struct txn *t, const char *name)
     sql_end(q);
     if (json_is_string(value) && name && secret_key(name))
         json_string_set(value, "***");
+    if (name && strcmp(name, ADVISORIES_SETTING) == 0)
+        config_urls_redact(t, value);
     return value;
 }
 

@@ -4,7 +4,6 @@ file, object, log or response has one in plain text."""
 import base64
 import contextlib
 import json
-import os
 import re
 import subprocess
 import zlib
@@ -19,6 +18,7 @@ from command_line import admin_cli
 from discovery import CALLBACK, begin, discovery
 from drivers import FORMATS
 from mailbox_server import Mailbox
+from osv_feeds import osv_record, osv_zip
 from pantera import PASSWORD, ROOT, USER, Client, Cluster, Node, Patient, free_port, wait_until
 from replicas import select
 from secret_urls import chart_offer, echo, tables_with
@@ -28,7 +28,6 @@ from stand_ins import BOTH
 from upstream import Upstream
 
 READ_ALL = {"adapter_basic_permissions": {"*": ["read"]}}
-STORED_FILE = re.compile(r"(^blobs|^backups/\w+)/\w\w/\w{32}$")
 MARK = "hush"  # Each secret that the test chooses starts with it.
 URL_SECRETS = IN_PATH, IN_HOOK, IN_LINKS = f"{MARK}0path0token", f"{MARK}0hook0token", f"{MARK}0link0token"
 FORWARDED = {"npm": ["-/v1/search?text=a"], "gem": ["api/v1/search.json?query=a"],
@@ -166,7 +165,18 @@ def use_cooldown(k):
     chart_offer(k.up, IN_LINKS)
     k.proxy("cooled", "helm", {"url": f"{k.up.url}/{IN_LINKS}"}, cooldown={"enabled": True, "duration": "7d"})
     k.admin.get("/cooled/charts/lib-1.0.0.tgz")
+    assert b"lib.png" in k.note("an index", k.reader.get("/cooled/index.yaml")).body
     wait_until("the entry", lambda: select(k.nodes[0], "SELECT 1 FROM served_entry"))
+
+
+def use_feeds(k):
+    k.up.files[f"{IN_PATH}/all.zip"] = osv_zip([osv_record("GHSA-1", "bad")])
+    k.up.faults[f"{IN_PATH}/bad.zip"] = echo(500)
+    urls = [f"{k.up.url}/{IN_PATH}/{name}.zip" for name in ("all", "bad", "missing")]
+    k.admin.must("PUT", "/settings/advisories", {"sources": urls})
+    wait_until("the feeds", lambda: all(source["updated"] or source["problem"]
+                                        for source in k.admin.must("GET", "/advisory-sources")["items"]))
+    assert k.note("an advisory", k.admin.api("GET", "/advisories/GHSA-1")).status == 200
 
 
 def use_webhooks(k):
@@ -252,7 +262,7 @@ def read_everything(k, client):
     table = Path(ROOT, "api/routes.def").read_text(encoding="utf-8")
     paths = ["/explain?url=/basic/good", "/explain?url=/basic/500", "/explain?url=/down/file",
              "/repositories/basic/artifact?path=moved", "/affected?package=npm:bad", "/audit?size=1000",
-             "/backups?storage=backups", "/repositories/of-npm/packages/lib"]
+             "/backups?storage=backups", "/repositories/of-npm/packages/lib", "/settings/advisories"]
     for route in re.findall(r'^ROUTE\(GET, +"/api/v1([^"]*)"', table, re.M):
         names = ["basic", "down", "bad", "vendor", "backups", "of-npm"] if ":name" in route else [""]
         paths += [re.sub(r"[:*]\w+", "1", route.replace(":name", name)) for name in names]
@@ -273,8 +283,8 @@ def _keeper(tmp_path_factory):
         reader = Recorder(k, k.reader)
         use_remotes(k, reader)
         use_every_format(k, reader, origin)
-        for use in (use_cooldown, use_webhooks, use_accounts, use_mail, use_signing_key, use_providers,
-                    use_storages):
+        for use in (use_cooldown, use_feeds, use_webhooks, use_accounts, use_mail, use_signing_key,
+                    use_providers, use_storages):
             use(k)
         yield k
 
@@ -293,16 +303,16 @@ def test_only_those_who_may_edit_a_url_can_read_it(keeper):
     responses = read_everything(keeper, keeper.admin)
     keeper.assert_clean(responses, allowed=URL_SECRETS)
     editable = {path: responses.pop(path) for path in list(responses)
-                if re.fullmatch(r"/(repositories|presets|webhooks|quickstart)(/[\w-]+)?", path)}
-    assert keeper.leaks(editable).keys() >= {"/repositories/basic", "/presets/vendor", "/webhooks/bad"}
+                if re.fullmatch(r"/(repositories|presets|webhooks|quickstart|settings)(/[\w-]+)?", path)}
+    assert keeper.leaks(editable).keys() >= {"/repositories/basic", "/presets/vendor", "/webhooks/bad",
+                                             "/settings/advisories"}
     keeper.assert_clean(responses)
 
 
 def test_an_exported_configuration_applies_without_changes(keeper):
     cli = admin_cli(keeper.nodes[2])
     exported = cli("config", "export")
-    assert IN_PATH in exported and IN_HOOK not in exported
-    keeper.assert_clean({"export": exported.encode()}, allowed=URL_SECRETS)
+    keeper.assert_clean({"export": exported.encode()})
     Path(cli.home, "pantera.yaml").write_text(exported, encoding="utf-8")
     cli("config", "diff", "--file", "pantera.yaml", "--keep-secrets")
 
@@ -313,6 +323,7 @@ def test_a_new_cluster_key_replaces_the_old_one_everywhere(keeper):
     keeper.admin.must("POST", "/cluster/rotate-key")
     wait_until("the rewrites", lambda: not select(leader, "SELECT 1 FROM rewrite"))
     assert not tables_with(leader, f"s1.{old}.")
+    assert IN_PATH in keeper.admin.must("GET", "/settings/advisories")["sources"][0]
     for node in keeper.nodes:
         keeper.up.files[f"{IN_PATH}/{node.id}"] = b"new"
         keeper.reader.at(node).get(f"/bearer/{node.id}")
@@ -329,11 +340,6 @@ def test_no_file_object_or_log_has_a_secret(keeper):
     keeper.cluster.stop()
     files = {str(path): unpacked(path.read_bytes()) for node in keeper.nodes
              for path in Path(node.data).rglob("*") if path.is_file()}
-    copies = {path: files.pop(path) for path in list(files) if f"{os.sep}cache{os.sep}" in path}
-    keeper.assert_clean(files)
     for bucket in keeper.bucket, keeper.backups:
-        for key, data in bucket.objects.items():
-            (copies if STORED_FILE.search(key) else files)[key] = unpacked(data)
+        files |= {key: unpacked(data) for key, data in bucket.objects.items()}
     keeper.assert_clean(files)
-    # A proxy stores an index as its upstream sent it, with the links in it (docs/security.md).
-    keeper.assert_clean(copies, allowed=[IN_LINKS])

@@ -114,8 +114,11 @@ struct advisory_source advisory_source_get(struct meta_reader *r, struct arena *
 
 #define ADVISORIES_SETTING "advisories"
 enum { ADVISORIES_INTERVAL_MS = 3600 * 1000 };
-/* The URLs in the settings, or NULL. Borrowed as from setting_now. */
-const json_t *advisory_sources_followed(struct meta_reader *r);
+/* The URLs in the settings, or NULL. The arena owns both lists. */
+json_t *advisory_feed_urls(struct meta_reader *r, struct arena *a);
+const json_t *advisory_sources_followed(struct meta_reader *r, struct arena *a); /* their names */
+/* The name of a followed source is its URL, with an alias for any token in it. */
+const char *advisory_source_name(struct meta_reader *r, struct arena *a, const char *url);
 int64_t advisory_sources_interval_ms(struct meta_reader *r);
 
 #endif
