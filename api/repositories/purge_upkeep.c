@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The leader's periodic work for purges: it orders erasures (pantera/meta/erasure.h), and removes purged files
- * from the indexes that still have them (pantera/meta/artifacts/purge.h).
+/* The leader's periodic work for purges: it orders erasures (pantera/meta/erasure.h), and removes purged
+ * files from the indexes that still have them (pantera/meta/artifacts/purge.h).
  *
  *     repository_next → path_next → on_indexes_dropped → purge.unlisted → repository_next
  *                           ⇅
