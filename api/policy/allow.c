@@ -156,10 +156,9 @@ static void created_reply(struct http_request *req, const char *kind, json_t *id
     if (json_array_size(ids) > 1)
         reply_warn(req, "each member has its own entry; to undo this, remove all of these IDs: [%s]",
                    list.text);
-    reply_done(req, 201,
-               json_pack("{s:O?, s:o, s:s, s:s, s:s?, s:s?}", "id", json_array_get(ids, 0), "ids", ids,
-                         "kind", kind, "subject", json_get_text(body, "subject"), "version",
-                         json_string_at(body, "version"), "repo", json_string_at(body, "repo")));
+    exception_reply(req, json_pack("{s:O?, s:o, s:s, s:s, s:s?, s:s?}", "id", json_array_get(ids, 0), "ids",
+                                   ids, "kind", kind, "subject", json_get_text(body, "subject"), "version",
+                                   json_string_at(body, "version"), "repo", json_string_at(body, "repo")));
 }
 
 /* For the kinds whose operations return a number. */

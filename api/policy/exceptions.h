@@ -10,6 +10,9 @@
 /* The ID that users see, such as "p3". It begins with the first letter of the kind. */
 const char *exception_id(struct arena *a, const struct exception *e);
 
+/* Sends a new exception, with the pins that still keep its versions out of the index. Takes `exception`. */
+void exception_reply(struct http_request *req, json_t *exception);
+
 struct version_block {
     int64_t id, created_ms;
     const char *reason;

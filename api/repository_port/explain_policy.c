@@ -21,6 +21,7 @@
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/pins.h"
 #include "pantera/registry/verdict.h"
 #include "pantera/registry/recorded_owner.h"
 #include "pantera/reply/explain.h"
@@ -229,6 +230,30 @@ static void package_explain(struct inquiry *q, const char *key)
         refusal_add(q, q->held[i].version, q->held[i].released_ms);
 }
 
+/* Adds a step for each pin that keeps a version out of the index. The version waits for the last of them. */
+static void pins_explain(struct http_request *req, const struct repo *repo, struct policy_outcome *outcome)
+{
+    const struct waiting_pins *pins = req->explanation->pins;
+    const char *version = outcome->asked.versions;
+    char until[32];
+
+    for (unsigned i = 0; pins && i < pins->count; i++) {
+        const struct waiting_pin *pin = &pins->list[i];
+        if (version && !version_is(format_rules(repo->type), pin->release, version))
+            continue;
+        if (!outcome->reason ||
+            (outcome->until_ms && (!pin->until_ms || pin->until_ms > outcome->until_ms))) {
+            outcome->reason = REASON_PIN;
+            outcome->until_ms = pin->until_ms;
+        }
+        if (req->explanation->count < STEPS_MAX)
+            explain(req, "policy", repo->name, EXPLAIN_REFUSED,
+                    "%s %s is left out of the index, because it needs %s %s, which is in cooldown%s%s",
+                    outcome->asked.name, pin->release, pin->package, pin->version,
+                    pin->until_ms ? " until " : "", pin->until_ms ? clock_rfc3339(pin->until_ms, until) : "");
+    }
+}
+
 struct policy_outcome explain_policy(struct http_request *req, const struct repo *repo, const char *text)
 {
     struct worker *w = worker_of(req);
@@ -260,6 +285,7 @@ struct policy_outcome explain_policy(struct http_request *req, const struct repo
         else
             package_explain(&q, key);
     }
+    pins_explain(req, repo, &outcome);
     for (size_t i = first_step; i < req->explanation->count; i++)
         outcome.refusals += req->explanation->steps[i].verdict == EXPLAIN_REFUSED;
     return outcome;

@@ -8,6 +8,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/setting.h"
+#include "pantera/registry/pins.h"
 #include "pantera/reply/explain.h"
 
 static const char *contact_of(struct http_request *req)
@@ -35,6 +36,12 @@ static const char *version_summary(struct http_request *req, const struct policy
     const char *subject = arena_printf(a, "%s %s", o->asked.name, o->asked.versions);
     char date[32];
 
+    if (o->reason && strcmp(o->reason, REASON_PIN) == 0)
+        return arena_printf(a,
+                            "%s is left out of the index until %s, because it needs a version that is still "
+                            "in cooldown; contact %s.",
+                            subject, o->until_ms ? clock_rfc3339(o->until_ms, date) : "someone allows that",
+                            contact_of(req));
     if (o->is_stored && o->blocked_files)
         return arena_printf(a, "%s is stored in this registry, but %u of its files %s blocked; contact %s.",
                             subject, o->blocked_files, o->blocked_files == 1 ? "is" : "are", contact_of(req));

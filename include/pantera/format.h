@@ -29,6 +29,8 @@ struct format_needs {   /* strings are the arena's */
     const char *list;       /* a hidden file that is deleted with it; or NULL */
 };
 
+struct waiting_pins;
+
 typedef void stored_send_fn(struct http_request *req, const struct repo *holder, const char *path);
 
 struct format {
@@ -95,6 +97,11 @@ struct format {
      * `reason` may be NULL. NOT_FOUND, BAD_REQUEST. NULL: the format has nothing like that. */
     void (*set_status)(struct http_request *req, const struct repo *repo, const char *package,
                        const char *status, const char *reason, registry_done_cb *done);
+    /* Calls registry_pins_find for a package's index. NULL: clients fall back to an earlier release by
+     * themselves if a pin is missing. */
+    void (*pins_find)(struct http_request *req, const struct repo *repo, const char *package,
+                      void (*done)(struct http_request *req, struct waiting_pins found, void *arg),
+                      void *arg);
     /* The indexes that describe a whole hosted repository (suite.h), or NULL. */
     const struct suite_kind *suite;
     /* An import (/.import/) into a repository of this format. `importable` checks the path

@@ -83,6 +83,8 @@ bool cli_option_time(struct cli *cli, const char *name, int64_t *ret_ms);
 void cli_key_note(struct cli *cli, json_t *seen, const char *assignment);
 /* Warns a person at a terminal, who must then type `name`. True also with --yes, or without a terminal. */
 bool cli_confirm(struct cli *cli, const char *warning, const char *name);
+/* Asks a person at a terminal a question, and returns their answer. False without a terminal. */
+bool cli_ask(struct cli *cli, const char *question, bool suggested);
 /* Asks before several things are deleted, unless the output goes to a script. `warning` describes them. */
 bool cli_confirm_deletions(struct cli *cli, const char *warning);
 /* The JSON object in a file as editors save it, or in standard input for "-"; the arena's. NULL: the error

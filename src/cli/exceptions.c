@@ -47,6 +47,49 @@ static void override_advise(const json_t *error)
                 cause == CAUSE_MALWARE ? "this malware" : "this version");
 }
 
+/* "esbuild-linux 1.1.0" */
+static const char *pin_text(struct arena *a, const json_t *pin)
+{
+    return arena_printf(a, "%s %s", json_get_text(pin, "package"), json_get_text(pin, "version"));
+}
+
+static bool pins_are_wanted(struct cli *cli, const json_t *exception)
+{
+    const json_t *pin;
+    size_t i;
+
+    if (cli_option(cli, "with-pins"))
+        return true;
+    cli_say_tamed("%s stays out of the index while these dependencies are in cooldown:",
+                  subject_text(&cli->arena, exception));
+    json_array_foreach (json_object_get(exception, "pins"), i, pin)
+        cli_say_tamed("  %s", pin_text(&cli->arena, pin));
+    if (cli_ask(cli, "Allow them too?", false))
+        return true;
+    cli_say("to allow them too, run the command again with --with-pins");
+    return false;
+}
+
+/* `wish` is the request that made `exception`. Its permission to override blocks does not extend to pins. */
+static int pins_allow(struct cli *cli, json_t *wish, const json_t *exception)
+{
+    const json_t *pin;
+    size_t i;
+    int code = CLI_OK;
+
+    json_object_del(wish, "override_blocks");
+    json_object_set(wish, "repo", json_object_get(exception, "repo"));
+    json_array_foreach (json_object_get(exception, "pins"), i, pin) {
+        json_object_set(wish, "subject", json_object_get(pin, "package"));
+        json_object_set(wish, "version", json_object_get(pin, "version"));
+        if (!json_in(&cli->arena, cli_must(cli, "POST", "/exceptions", json_incref(wish), &code)))
+            return code;
+        if (!cli->json)
+            cli_print_line(arena_printf(&cli->arena, "Allowed %s.", pin_text(&cli->arena, pin)));
+    }
+    return CLI_OK;
+}
+
 int cli_allow(struct cli *cli, int argc, char **argv)
 {
     struct arena *a = &cli->arena;
@@ -56,12 +99,14 @@ int cli_allow(struct cli *cli, int argc, char **argv)
         cli_say("--reason is required, so that others can see why this is allowed");
         return CLI_USAGE;
     }
-    json_t *body =
-        json_pack("{s:s, s:s*, s:s*, s:s, s:s*, s:b, s:b}", "subject", argv[0], "version",
-                  argc > 1 ? argv[1] : NULL, "repo", cli_option(cli, "repo"), "reason", reason, "expires",
-                  cli_option(cli, "expires"), "override_blocks", cli_option(cli, "override-blocks") != NULL,
-                  "finding", cli_option(cli, "finding") != NULL);
-    struct cli_request r = { .method = "POST", .path = "/exceptions", .text = json_text(a, body) };
+    json_t *body = json_in(a, json_pack("{s:s, s:s*, s:s*, s:s, s:s*, s:b, s:b}", "subject", argv[0],
+                                        "version", argc > 1 ? argv[1] : NULL, "repo", cli_option(cli, "repo"),
+                                        "reason", reason, "expires", cli_option(cli, "expires"),
+                                        "override_blocks", cli_option(cli, "override-blocks") != NULL,
+                                        "finding", cli_option(cli, "finding") != NULL));
+    struct cli_request r = { .method = "POST",
+                             .path = "/exceptions",
+                             .text = json_text(a, json_incref(body)) };
     json_t *answer = json_in(a, cli_send(cli, &r));
     int code = cli_report(cli, &r, answer);
 
@@ -70,6 +115,8 @@ int cli_allow(struct cli *cli, int argc, char **argv)
         return code;
     }
     allowed_tell(cli, answer);
+    if (json_array_size(json_object_get(answer, "pins")) > 0 && pins_are_wanted(cli, answer))
+        return pins_allow(cli, body, answer);
     return CLI_OK;
 }
 

@@ -124,6 +124,19 @@ bool cli_confirm(struct cli *cli, const char *warning, const char *name)
     return false;
 }
 
+bool cli_ask(struct cli *cli, const char *question, bool suggested)
+{
+    char line[32];
+
+    if (!cli_at_terminal(cli) || !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
+        return false;
+    (void)fprintf(stderr, "%s [%s] ", question, suggested ? "Y/n" : "y/N");
+    if (!fgets(line, sizeof line, stdin))
+        return false;
+    const char *answer = typed_trim(&cli->arena, line);
+    return *answer ? strchr("yY", *answer) != NULL : suggested;
+}
+
 bool cli_confirm_deletions(struct cli *cli, const char *warning)
 {
     return !cli_at_terminal(cli) || cli_confirm(cli, warning, "yes");

@@ -36,6 +36,25 @@ function overrideQuestion(reader, body, {cause, message}) {
 }
 
 /**
+ * The second step, for a version whose dependencies are in cooldown too.
+ * @type {(reader: Reader, body: Json, pins: Json[]) => Content[]}
+ */
+function pinsQuestion(reader, body, pins) {
+  const list = h('ul', null, pins.map((pin) => h('li', null, `${pin.package} ${pin.version}`)));
+  const warning = notice('warn', h('p', null, t('allow.pins')), list);
+  const close = async () => {
+    warning.closest('dialog')?.close();
+    await reader.reload();
+  };
+  const allowAll = async () => {
+    for (const pin of pins)
+      await call('POST', '/exceptions', {...body, subject: pin.package, version: pin.version});
+    await close();
+  };
+  return [warning, action(t('allow.pins.wait'), close), ' ', action(t('allow.pins.too'), allowAll)];
+}
+
+/**
  * `given` is the part of the request that is known, and `fields` ask for the rest. A given reason can be
  * edited.
  * @type {(reader: Reader, given: Json, fields?: Json[]) => void}
@@ -45,7 +64,8 @@ export function allowDialog(reader, {reason, ...given}, fields = []) {
   const submit = async (/** @type {Json} */ entered) => {
     const body = {...given, ...entered};
     try {
-      await call('POST', '/exceptions', body);
+      const {pins, repo} = await call('POST', '/exceptions', body);
+      if (pins.length) return pinsQuestion(reader, {...body, repo}, pins);
     } catch (/** @type {Json} */ error) {
       if (!['BLOCKED', 'MALWARE'].includes(error.cause)) throw error;
       return overrideQuestion(reader, body, error);

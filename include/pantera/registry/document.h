@@ -78,6 +78,8 @@ struct policy_verdict_of policy_judge_file(const struct policy_view *v, const ch
 /* A trial question: the verdict if the version had that date. It has no effect on the result's lifetime. */
 struct policy_verdict_of policy_suppose(const struct policy_view *v, const char *version,
                                         int64_t released_ms);
+/* True if a version with that date is in cooldown, or has left it in the last day, unless it is allowed. */
+bool policy_is_recent(const struct policy_view *v, int64_t released_ms);
 /* True if a stored file of the version has a date, which counts only for an entry with the same digests. */
 bool policy_knows_files(const struct policy_view *v, const char *version);
 /* For indexes without dates: refuses only versions that are already known to be blocked. The
@@ -211,6 +213,7 @@ struct document_request {
     const char *base; /* its URL as the client sees it, without a slash at the end */
     const char *path, *package;
     const char *variant;         /* document.variant */
+    const char *withheld;        /* document.withheld */
     const struct signer *signer; /* the keys of `repo` (sign.h), if the kind is signed; or NULL */
     struct arena *arena;         /* for compose's own use */
     /* `compose` may call spool_drain for its result, which then does not stay in memory; or NULL */
@@ -234,6 +237,7 @@ struct document_answer {
     int64_t refusal_ends_ms;              /* set by the registry: when the first refusal ends; 0: never */
     const char *held;                     /* set by the registry: explanation.held */
     const struct waiting_target *waiting; /* a name that resolves to a former target (explain.h); or NULL */
+    const char *pins; /* of recent releases, as JSON: {VERSION: [[PACKAGE, VERSION]]} (pins.h); or NULL */
     const struct document_file *files;
     unsigned file_count;
 };
@@ -336,6 +340,9 @@ struct document_kind { /* static const; one for each kind of index */
     /* For a document with moving names (targets.h): writes where they point to `ret`, at most `room`. In the
      * sandbox. All kinds that read one path must agree. Or NULL. */
     unsigned (*targets)(const struct document_source *s, struct arena *a, struct target *ret, unsigned room);
+    /* For an index with pins (pins.h): writes the index of `package` that a client reads after `d`. False:
+     * the name is invalid. On the loop; or NULL. */
+    bool (*pinned)(const struct document *d, const char *package, struct arena *a, struct document *ret);
     /* Clients take what it lacks for "no advisories", so a member that is left out is reported. */
     bool is_audit;
     /* For indexes that upstreams offer in different forms: writes the document to read if upstream lacks or
@@ -409,6 +416,8 @@ struct document {
     struct repo_ref *ret_owner;
     const struct digest_values *expected; /* digest that upstream's bytes must have, or NULL */
     const struct reach *reach;            /* set by the registry, for DOCUMENT_FILTERED */
+    /* Set by the registry: the versions that wait for a pin, each between newlines. NULL: not checked. */
+    const char *withheld;
     bool is_transient; /* a proxy that has no copy keeps it for a minute at most, and does not store it */
     bool is_for_scan;  /* set by the registry, also for exports: the read does not delay an eviction */
 };

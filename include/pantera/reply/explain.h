@@ -34,6 +34,8 @@ struct waiting_target {
     const char *newest; /* the version that upstream has under this name */
 };
 
+struct waiting_pins;
+
 struct explanation { /* the request's memory */
     struct explain_step *steps;
     size_t count;
@@ -42,6 +44,7 @@ struct explanation { /* the request's memory */
     /* The versions that the cooldown keeps out of the requested index, as lines "REPO_ID RELEASED_MS
      * VERSION", up to about HELD_BYTES. A catalog has "PACKAGE VERSION". NULL: the index judges no dates. */
     const char *held;
+    const struct waiting_pins *pins;      /* that keep releases out of the index (registry/pins.h); or NULL */
     bool held_is_whole;                   /* the cooldown allows every other version of the index */
     const struct waiting_target *waiting; /* or NULL */
 };

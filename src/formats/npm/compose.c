@@ -18,6 +18,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/parse/span_stream.h"
+#include "pantera/registry/pins.h"
 #include "pantera/registry/targets.h"
 #include "pantera/reply/explain.h"
 #include "src/formats/common/validate.h"
@@ -44,6 +45,7 @@ struct composing {
     struct buf own;   /* the other members of the first document, each after a comma */
     json_t *versions; /* name → index in `list` */
     json_t *times, *tags;
+    json_t *pins; /* recent version → its pins */
     struct version_of *list;
     size_t count, capacity;
     const struct waiting_target *waiting;
@@ -234,11 +236,32 @@ static struct policy_verdict_of verdict_of(const struct composing *c, const stru
     return index_admit(&(struct admission){ .owners = q->owners }, s, &entry);
 }
 
+/* A version in cooldown counts too, so that whoever allows a chain of pins learns all of it at once. */
+static void pins_note(struct composing *c, const struct document_source *s, const struct version_of *entry)
+{
+    if (!s->proxied || !s->policy ||
+        !policy_is_recent(s->policy, released_ms(entry->text->times, entry->name)))
+        return;
+    json_t *pins = npm_pins_read(c->q->arena, manifest_read(entry).all);
+    if (json_array_size(pins) > 0)
+        json_object_set(c->pins, entry->name, pins);
+    json_decref(pins);
+}
+
+static bool waits_for_pin(const struct document_request *q, const char *version)
+{
+    return q->withheld && strstr(q->withheld, arena_printf(q->arena, "\n%s\n", version));
+}
+
 static bool allowed(struct composing *c, const struct document_source *s, const struct version_of *entry)
 {
     const char *version = entry->name;
-    const struct policy_verdict_of v = verdict_of(c, s, entry);
+    struct policy_verdict_of v = verdict_of(c, s, entry);
 
+    if (v.allowed || v.is_in_cooldown)
+        pins_note(c, s, entry);
+    if (v.allowed && waits_for_pin(c->q, version))
+        v = (struct policy_verdict_of){ .reason = REASON_PIN };
     if (v.allowed || !v.reason)
         return v.allowed;
     c->blocked++;
@@ -449,6 +472,7 @@ static void composing_begin(struct composing *c)
     c->versions = json_object();
     c->times = json_object();
     c->tags = json_object();
+    c->pins = json_object();
 }
 
 static void composing_end(struct composing *c)
@@ -456,6 +480,7 @@ static void composing_end(struct composing *c)
     json_decref(c->versions);
     json_decref(c->times);
     json_decref(c->tags);
+    json_decref(c->pins);
     free(c->list);
     buf_free(&c->own);
 }
@@ -678,6 +703,7 @@ enum err npm_compose(const struct document_request *q, const struct document_sou
     else
         e = answer_write(&c, ret, answer, why);
     answer->waiting = c.waiting;
+    answer->pins = json_object_size(c.pins) ? json_text(q->arena, json_incref(c.pins)) : NULL;
     answer->headers[0][0] = "Vary";
     answer->headers[0][1] = "Accept";
     if (c.vulnerable)

@@ -5,6 +5,7 @@
 #ifndef NPM_COMPOSE_H
 #define NPM_COMPOSE_H
 
+#include "pantera/parse/span.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/response.h"
 
@@ -23,5 +24,8 @@ enum err npm_find_package(const struct document_source *list, const struct file_
 enum err npm_validate(const struct response *r, struct why *why);
 /* document_kind.targets. A target's date is that of the newest release that existed while it had the tag. */
 unsigned npm_targets(const struct document_source *s, struct arena *a, struct target *ret, unsigned room);
+
+/* pins.c: a new array of [PACKAGE, VERSION]. */
+json_t *npm_pins_read(struct arena *a, struct span manifest);
 
 #endif

@@ -193,6 +193,7 @@ const struct format npm_format = {
     .encoded_slashes = true,
     .handle = npm_handle,
     .account_routes = account_routes,
+    .pins_find = npm_pins_find,
     .importable = npm_importable,
     .import = npm_import,
     .import_digests = DIGEST_SHA1 | DIGEST_SHA512,

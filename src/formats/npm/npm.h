@@ -5,6 +5,7 @@
 
 #include "pantera/packages/package.h"
 #include "pantera/reply.h"
+#include "pantera/registry/pins.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/names.h"
@@ -53,6 +54,8 @@ enum err npm_tarball_read(int fd, struct arena *a, json_t **ret_manifest, struct
                           struct why *why);
 
 /* --- read.c --- */
+void npm_pins_find(struct http_request *req, const struct repo *repo, const char *package, pins_cb *done,
+                   void *arg);
 void npm_read(struct http_request *req, const struct repo *repo, const struct npm_path *path);
 
 /* --- search.c --- */

@@ -9,6 +9,9 @@
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/npm.h"
 
+static bool pinned_document(const struct document *d, const char *package, struct arena *a,
+                            struct document *ret);
+
 static const struct document_kind packument = {
     .name = "packument",
     .limit = MIB(1024),
@@ -16,28 +19,44 @@ static const struct document_kind packument = {
     .compose = npm_compose,
     .find_package = npm_find_package,
     .targets = npm_targets,
+    .pinned = pinned_document,
 };
 
 /* Always requests the full document from upstream, because the abbreviated one lacks the times that
  * policy needs. */
-static struct document document_of(struct http_request *req, const struct npm_path *path, const char *variant)
+static struct document document_of(struct arena *a, const char *package, const char *variant)
 {
-    struct arena *a = &req->arena;
-
     return (struct document){
         .kind = &packument,
-        .path = npm_document_path(a, path->package),
-        .package = path->package,
-        .url_path = npm_url_name(a, path->package),
+        .path = npm_document_path(a, package),
+        .package = package,
+        .url_path = npm_url_name(a, package),
         .accept = "application/json",
         .variant = variant,
     };
 }
 
+static bool pinned_document(const struct document *d, const char *package, struct arena *a,
+                            struct document *ret)
+{
+    if (!npm_name_valid(package))
+        return false;
+    *ret = document_of(a, package, strcmp(d->variant, NPM_FULL) == 0 ? NPM_FULL : NPM_SHORT);
+    return true;
+}
+
+void npm_pins_find(struct http_request *req, const struct repo *repo, const char *package, pins_cb *done,
+                   void *arg)
+{
+    const struct document d = document_of(&req->arena, package, NPM_SHORT);
+
+    registry_pins_find(req, repo, &d, done, arg);
+}
+
 static void read_document(struct http_request *req, const struct repo *repo, const struct npm_path *path,
                           const char *variant)
 {
-    struct document d = document_of(req, path, variant);
+    struct document d = document_of(&req->arena, path->package, variant);
 
     registry_document(req, repo, &d, npm_missing);
 }
@@ -58,7 +77,7 @@ static const char *document_variant(struct http_request *req)
 
 static void read_tarball(struct http_request *req, const struct repo *repo, const struct npm_path *path)
 {
-    const struct document index = document_of(req, path, NULL);
+    const struct document index = document_of(&req->arena, path->package, NULL);
     const struct file_want want = {
         .path = path->file,
         .package = path->package,

@@ -204,6 +204,7 @@ static void take_answer(struct composed *c, struct composing *m)
     if (m->err == OK)
         name_owners_record(m->request.name_owners, m->worker);
     c->answer.held = kept(c, m->answer.held);
+    c->answer.pins = kept(c, m->answer.pins);
     c->answer.waiting = waiting_target_copy(&c->arena, m->answer.waiting);
     c->answer.content_type = kept(c, m->answer.content_type);
     for (unsigned i = 0; i < sizeof m->answer.headers / sizeof *m->answer.headers; i++)
@@ -241,11 +242,13 @@ static void copy_names(struct composing *m, const struct document *d, const char
         .path = arena_strdup(a, d->path),
         .package = d->package ? arena_strdup(a, d->package) : NULL,
         .variant = d->variant ? arena_strdup(a, d->variant) : NULL,
+        .withheld = arena_strdup_or_null(a, d->withheld),
         .arena = a,
         .spool = &m->spool,
     };
-    m->composed->subject = hash_text(arena_printf(a, "%s\n%s\n%s\n%s\n%.200s", d->kind->name, repo, base,
-                                                  d->path, d->variant ? d->variant : ""));
+    m->composed->subject =
+        hash_text(arena_printf(a, "%s\n%s\n%s\n%s\n%.200s\n%d", d->kind->name, repo, base, d->path,
+                               d->variant ? d->variant : "", d->withheld != NULL));
 }
 
 void composed_make(struct composed *c, struct worker *w, const unsigned char key[32],

@@ -6,6 +6,7 @@
  *   KEY   a digest of the parts: the document is cached → answer; another request makes it → wait
  *   READ  load the bytes of the parts
  *   MAKE  the format joins the parts on the pool (compose.c) → answer all waiting requests
+ *   PINS  if the result has recent releases, and one of them waits for a pin (pins.c) → again without it
  *
  * Members without the document are left out. If a member fails, the request fails: without its part, builds
  * could silently resolve to other packages. A group with `partial_indexes` leaves the failed member out and
@@ -67,7 +68,8 @@ static void claims_key_add(const struct gather *g, struct buf *b)
 static void gather_key(struct gather *g)
 {
     const struct document *d = &g->document;
-    const char *const names[] = { d->kind->name, g->repo.name, d->path, d->package, d->variant, g->base };
+    const char *const names[] = { d->kind->name, g->repo.name, d->path, d->package,
+                                  d->variant,    d->withheld,  g->base };
     struct buf b;
 
     buf_init(&b, MIB(256));
@@ -427,8 +429,35 @@ static void gather_opened(struct gather *g)
         record_wait(g->req, WAIT_SANDBOX);
 }
 
-static struct gather *gather_new(struct http_request *req, const struct repo *repo, const struct document *d);
+static struct gather *gather_new(struct http_request *req, const struct repo *repo, const struct document *d,
+                                 const char *base);
 static void gather_open(struct gather *g, const struct repo *repo);
+
+/* Gives the request to a new gather. */
+static void gather_succeed(struct gather *g, const struct repo *repo)
+{
+    struct gather *next = gather_new(g->req, repo, &g->document, g->base);
+
+    next->failed = g->failed;
+    next->done = g->done;
+    next->arg = g->arg;
+    g->req = NULL;
+    gather_open(next, repo);
+}
+
+void gather_repeat(struct gather *g)
+{
+    const struct repo *repo = repo_ref_get(g->worker->registry, &g->repo);
+
+    if (!repo) {
+        gather_fail(g, ERR_NOT_FOUND, NULL);
+        return;
+    }
+    if (g->req->explanation)
+        g->req->explanation->count = g->first_step;
+    gather_succeed(g, repo);
+    gather_free(g);
+}
 
 /* `s` has fetched the first copy. A new gather finds it and answers, because the sources that still wait for
  * their upstreams need `g` until they end. */
@@ -442,12 +471,7 @@ static void gather_hand_over(struct gather *g, const struct source *s)
         return;
     record_member(g->req, s->repo.name, "miss");
     record_upstream(g->req, s->asked_url);
-    struct gather *next = gather_new(g->req, repo, &g->document);
-    next->failed = g->failed;
-    next->done = g->done;
-    next->arg = g->arg;
-    g->req = NULL;
-    gather_open(next, repo);
+    gather_succeed(g, repo);
 }
 
 static void on_opened(struct source *s, void *arg)
@@ -620,7 +644,8 @@ const char *registry_signed_url(struct http_request *req, const struct repo *rep
                         auth_sign(worker_of(req)->auth, req, &what, seconds));
 }
 
-static struct gather *gather_new(struct http_request *req, const struct repo *repo, const struct document *d)
+static struct gather *gather_new(struct http_request *req, const struct repo *repo, const struct document *d,
+                                 const char *base)
 {
     struct gather *g = tether_new(sizeof *g);
     struct arena *a;
@@ -629,9 +654,10 @@ static struct gather *gather_new(struct http_request *req, const struct repo *re
     arena_init_in(a, g->room, sizeof g->room);
     g->worker = worker_of(req);
     tether_tie(g, req, &g->req);
+    g->first_step = req->explanation ? req->explanation->count : 0;
     g->repo = repo_ref_of(repo);
     g->repo_type = arena_strdup(a, repo->type);
-    g->base = arena_strdup(a, registry_base(req, repo));
+    g->base = arena_strdup(a, base ? base : registry_base(req, repo));
     buf_init(&g->left_out, LEFT_OUT_MOST);
     g->document = document_copy(a, d);
     g->document.reach = d->kind->audience == DOCUMENT_FILTERED ? reach_copy(a, req->reach) : NULL;
@@ -641,7 +667,7 @@ static struct gather *gather_new(struct http_request *req, const struct repo *re
 void registry_document(struct http_request *req, const struct repo *repo, const struct document *d,
                        registry_fail_cb *failed)
 {
-    struct gather *g = gather_new(req, repo, d);
+    struct gather *g = gather_new(req, repo, d, NULL);
 
     g->failed = failed;
     gather_open(g, repo);
@@ -650,9 +676,19 @@ void registry_document(struct http_request *req, const struct repo *repo, const 
 void registry_document_read(struct http_request *req, const struct repo *repo, const struct document *d,
                             document_cb *done, void *arg)
 {
-    struct gather *g = gather_new(req, repo, d);
+    struct gather *g = gather_new(req, repo, d, NULL);
 
     g->done = done;
+    g->arg = arg;
+    gather_open(g, repo);
+}
+
+void gather_peek(struct http_request *req, const struct repo *repo, const struct document *d,
+                 const char *base, peek_cb *peek, void *arg)
+{
+    struct gather *g = gather_new(req, repo, d, base);
+
+    g->peek = peek;
     g->arg = arg;
     gather_open(g, repo);
 }

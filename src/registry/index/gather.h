@@ -8,6 +8,9 @@
 #include "pantera/sign.h"
 #include "src/registry/index/compose.h"
 
+/* `c` is borrowed, and can have an error. NULL: there is no result. */
+typedef void peek_cb(const struct composed *c, void *arg);
+
 struct gather {
     struct http_request *req; /* NULL: it has ended */
     bool has_proxy, has_rival_proxies;
@@ -18,7 +21,9 @@ struct gather {
     const char *repo_type, *base;
     registry_fail_cb *failed; /* of registry_document */
     document_cb *done;        /* of registry_document_read */
+    peek_cb *peek;            /* of gather_peek */
     void *arg;
+    size_t first_step; /* of the request's explanation */
     struct members members;
     bool records_owners;
     struct version_owner recorded; /* for document.ret_owner */
@@ -34,11 +39,17 @@ struct gather {
     enum err sign_err;
     struct why sign_why;
     struct compose_wait wait;
-    struct composed *text, *packed; /* while and after the document is compressed */
+    struct composed *text, *packed; /* while its pins are checked, and while and after it is compressed */
     ARENA_ROOM(room, 512);
 };
 
+/* Finds the result that a client with the address `base` would get, before any check of its pins. Calls
+ * `peek` once, possibly inside the call. The request must last until then. */
+void gather_peek(struct http_request *req, const struct repo *repo, const struct document *d,
+                 const char *base, peek_cb *peek, void *arg);
+
 /* Each of these frees `g`. */
+void gather_repeat(struct gather *g); /* begins again with g->document, for a request that has not ended */
 void gather_free(struct gather *g);
 void gather_fail(struct gather *g, enum err e, const struct why *why);
 void gather_end(struct gather *g, struct composed *c); /* takes the reference to `c` */

@@ -10,6 +10,7 @@
 #include "pantera/reply/explain.h"
 #include "src/registry/index/composed_reply.h"
 #include "src/registry/index/gather.h"
+#include "src/registry/index/pins.h"
 
 void gather_free(struct gather *g)
 {
@@ -37,7 +38,9 @@ void gather_fail(struct gather *g, enum err e, const struct why *why)
 {
     struct http_request *req = g->req;
 
-    if (req) {
+    if (g->peek) {
+        g->peek(NULL, g->arg);
+    } else if (req) {
         const struct repo *repo = registry_repo(g->worker->registry, g->repo.name);
         struct why told = why ? *why : (struct why){ "" };
         rate_limit_pass_on(req, repo, e);
@@ -172,6 +175,14 @@ void gather_end(struct gather *g, struct composed *c)
 {
     const struct document_kind *kind = g->document.kind;
 
+    if (g->peek) {
+        g->peek(c, g->arg);
+        gather_free(g);
+        composed_release(c);
+        return;
+    }
+    if (c->err == OK && pins_check_begin(g, c))
+        return;
     if (g->done && c->err == OK && kind->is_for_client && kind->is_for_client(c->data, c->size)) {
         g->done = NULL;
         g->failed = reply_fail;

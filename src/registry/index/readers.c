@@ -262,7 +262,7 @@ static void compose_arguments(struct parcel *p, void *call)
 {
     struct composing *c = call;
     struct document_request *q = &c->request;
-    const char **const texts[] = { &q->repo, &q->base, &q->path, &q->package, &q->variant };
+    const char **const texts[] = { &q->repo, &q->base, &q->path, &q->package, &q->variant, &q->withheld };
 
     parcel_address(p, &q->kind);
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
@@ -350,6 +350,7 @@ static void compose_results(struct parcel *p, void *call, enum err e)
     PARCEL_NUMBER(p, c->answer.batch_ms);
     PARCEL_NUMBER(p, c->answer.refusal_ends_ms);
     parcel_text_or_null(p, &c->answer.held);
+    parcel_text_or_null(p, &c->answer.pins);
     PARCEL_NUMBER(p, spool_err);
     parcel_bool(p, &overflows);
     parcel_require(p, !spool_err || err_valid((int)spool_err));
@@ -396,7 +397,8 @@ enum err reader_compose(const struct document_request *q, const struct document_
     if (e)
         *answer = (struct document_answer){ .valid_until_ms = c.answer.valid_until_ms,
                                             .refusal_ends_ms = c.answer.refusal_ends_ms,
-                                            .held = c.answer.held };
+                                            .held = c.answer.held,
+                                            .pins = c.answer.pins };
     return e;
 }
 

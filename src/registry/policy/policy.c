@@ -263,6 +263,14 @@ struct policy_verdict_of policy_suppose(const struct policy_view *v, const char 
                                        verdict.since_ms != 0 };
 }
 
+bool policy_is_recent(const struct policy_view *v, int64_t released_ms)
+{
+    enum { RECENT_MS = 24 * 3600 * 1000 };
+
+    return released_ms > 0 &&
+           !cooldown_rule_judge(&v->rule, released_ms + RECENT_MS, 0, clock_wall_ms()).allowed;
+}
+
 struct policy_verdict_of policy_judge(const struct policy_view *v, const char *version, int64_t released_ms,
                                       const struct digest_values *listed)
 {

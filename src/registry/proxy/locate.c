@@ -299,6 +299,7 @@ struct document document_copy(struct arena *a, const struct document *d)
     copy.url_path = arena_strdup_or_null(a, d->url_path);
     copy.accept = arena_strdup_or_null(a, d->accept);
     copy.variant = arena_strdup_or_null(a, d->variant);
+    copy.withheld = arena_strdup_or_null(a, d->withheld);
     copy.digest_folder = arena_strdup_or_null(a, d->digest_folder);
     copy.signs = arena_strdup_or_null(a, d->signs);
     copy.file = arena_strdup_or_null(a, d->file);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// An administrator allows the fix for the advisory {id}, and then a blocked version.
+// An administrator allows the fix for the advisory {id}, a blocked version, and a release with a pin.
 import assert from 'node:assert/strict';
 import {fill, follow, home, inspect, order, page, press, run, see, signIn} from './browser.mjs';
 
@@ -42,4 +42,15 @@ await run(async () => {
   await press('Remove: other 2.0.0');
   await confirm('Remove');
   await page.getByRole('button', {name: 'Remove: other 2.0.0'}).waitFor({state: 'hidden'});
+  await press('Allow');
+  await fill('Package or advisory', 'tool');
+  await fill('Version', '1.0.0');
+  await dialog.getByLabel('Repository').selectOption('mirror');
+  await fill('Reason', 'research');
+  await confirm('Allow');
+  await see('tool-linux 1.0.0');
+  await inspect('allow-pins');
+  await confirm('Allow them too');
+  await closed();
+  await page.getByRole('button', {name: 'Remove: tool-linux 1.0.0'}).waitFor();
 });

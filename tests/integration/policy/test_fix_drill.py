@@ -12,6 +12,7 @@ from npm_clients import Home
 from npm_kit import api_token, tgz
 from osv_feeds import CRITICAL, import_records, osv_record
 from pantera import wait_until
+from pinned_releases import offer_package
 from upstream import Upstream
 from webhook_receiver import Receiver
 
@@ -29,6 +30,8 @@ def node_fixture(make_node):
         versions[version] = {"name": "lib", "version": version, "dist": {"tarball": f"{up.url}/{path}"}}
     up.files["lib"] = json.dumps({"name": "lib", "versions": versions, "dist-tags": {"latest": "1.0.1"},
                                   "time": {version: date(days) for version, days in AGES.items()}}).encode()
+    offer_package(up, "tool", {"1.0.0": (date(0), {"optionalDependencies": {"tool-linux": "1.0.0"}})})
+    offer_package(up, "tool-linux", {"1.0.0": (date(0), {})})
     node.admin().must("PUT", "/repositories/mirror", {"repo": {
         "type": "npm-proxy", "storage": "default", "remotes": [{"url": up.url}], "cache": EXPIRED,
         "cooldown": {"enabled": True, "duration": "7d"}, "advisories": {"refuse_from": "high"}}})
@@ -75,3 +78,4 @@ def test_the_console_shows_and_allows_the_fix(node, tmp_path):
     admin.must("POST", "/blocks", {"package": "npm:other@2.0.0", "reason": "INC-7"})
     use("fixes", [node], tmp_path, id=ADVISORY["id"])
     admin.get("/mirror/lib/-/lib-1.0.1.tgz")
+    admin.get("/mirror/tool")
