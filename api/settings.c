@@ -347,8 +347,8 @@ static enum err value_check(const struct worker *w, const struct row *row, json_
     return e;
 }
 
-static enum err section_check(const struct worker *w, const char *section, const json_t *body, json_t *patch,
-                              struct why *why)
+enum err settings_section_check(const struct worker *w, const char *section, const json_t *body,
+                                json_t *patch, struct why *why)
 {
     const char *key;
     json_t *value;
@@ -457,8 +457,8 @@ void settings_section_put(struct http_request *req)
         return;
     }
     json_t *patch = json_object(), *now = json_in(&req->arena, section_json(req, section));
-    enum err e =
-        section_check(worker_of(req), section, settings_unless_shown(req->call->body, now), patch, &why);
+    enum err e = settings_section_check(worker_of(req), section, settings_unless_shown(req->call->body, now),
+                                        patch, &why);
     if (e == OK && strcmp(section, "backup") == 0)
         e = backup_section_check(req, patch, &why);
     if (e == OK && strcmp(section, ADVISORIES_SETTING) == 0)

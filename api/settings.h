@@ -22,6 +22,10 @@ json_t *settings_unless_shown(json_t *body, const json_t *now);
 /* Changes keys of a stored setting, and answers. Takes `patch`. */
 void settings_merge(struct http_request *req, const char *name, json_t *patch);
 
+/* Checks the body of a section, and adds its keys to `patch` in their stored form. */
+enum err settings_section_check(const struct worker *w, const char *section, const json_t *body,
+                                json_t *patch, struct why *why);
+
 json_t *settings_schema(void); /* the writable keys of each section; a new reference */
 
 /* Checks the body of a section without a node, so every storage counts as existing. */

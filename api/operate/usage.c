@@ -10,6 +10,8 @@
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/meta/artifacts/retention.h"
+#include "pantera/meta/policy/cooldown.h"
+#include "pantera/meta/setting.h"
 #include "pantera/meta/repositories/dashboard.h"
 #include "pantera/meta/repositories/name_source.h"
 #include "pantera/meta/repositories/usage.h"
@@ -138,6 +140,10 @@ static json_t *item_json(struct http_request *req, const struct repository_figur
         json_object_set(item, "order", json_object_get(repo, "order"));
     if (json_object_get(repo, "remotes"))
         json_object_set_new(item, "upstream", upstream_json(worker_of(req)->reader, f->id, repo));
+    if (cooldown_spares_undated_by_default(setting_now(worker_of(req)->reader, COOLDOWN_SETTING), f->type,
+                                           config))
+        json_object_set_new(item, "lacks_dates",
+                            json_boolean(cooldown_lacks_dates(worker_of(req)->reader, f->id)));
     if (json_object_get(repo, "retention"))
         json_object_set_new(item, "suspended_rules", json_integer(suspended_rules(req, f->name)));
     if (json_object_get(repo, "members"))

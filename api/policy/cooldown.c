@@ -61,12 +61,27 @@ enum err cooldown_body_check(struct arena *a, json_t *body, struct why *why)
     return cooldown_config_check(body, why);
 }
 
+/* A client that sends back the whole configuration means only what it has changed. Otherwise a new contact
+ * would also save "enabled": false, which overrides the default of proxies. */
+static void unchanged_keys_drop(json_t *body, json_t *shown)
+{
+    const char *key;
+    json_t *value;
+
+    json_object_foreach (shown, key, value)
+        if (!json_object_get(body, key))
+            return;
+    json_object_foreach (shown, key, value)
+        if (json_equal(json_object_get(body, key), value))
+            json_object_del(body, key);
+}
+
 void cooldown_config_put(struct http_request *req)
 {
     json_t *body = req->call->body;
     struct why why = { "" };
     json_t *now = cooldown_config_describe(setting_now(worker_of(req)->reader, COOLDOWN_SETTING));
-    settings_unless_shown(body, json_in(&req->arena, now));
+    unchanged_keys_drop(body, json_in(&req->arena, now));
     enum err e = cooldown_body_check(&req->arena, body, &why);
     if (e) {
         reply_fail(req, e, &why);

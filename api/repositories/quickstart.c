@@ -2,11 +2,13 @@
 /* /api/v1/quickstart: one address for a format. It tests the upstream, and then creates a hosted repository,
  * a proxy and their group in one operation. `pantera repo quickstart` and the console use it.
  *
- *     quickstart_post -> remotes_test, if there are remotes -> on_tested -> create -> on_created */
+ *     quickstart_post -> remotes_test, if there are remotes -> on_tested -> create -> on_created
+ *       -> the malware feed, if one is wanted -> answer_send */
 #include <string.h>
 
 #include "api/internal.h"
 #include "api/repositories/grants.h"
+#include "api/repositories/protection.h"
 #include "api/repositories/remotes.h"
 #include "api/repositories/repositories.h"
 #include "pantera/api/quickstart.h"
@@ -23,6 +25,8 @@ struct quickstart { /* in the request's arena */
     const char *group, *hosted, *proxy, *storage;
     json_t *remotes; /* NULL: the proxy exists, and the request names no upstream */
     json_t *report;  /* of the test of the remotes */
+    json_t *feed;    /* the arguments that add a malware feed; or NULL */
+    json_t *answer;
     bool force, trusts_http, has_proxy, revives_grants;
 };
 
@@ -45,10 +49,11 @@ void quickstart_get(struct http_request *req)
 
     for (size_t i = 0; (format = format_at(i)); i++) {
         const json_t *suggested = json_array_get(json_object_get(suggestions, format->name), 0);
-        json_array_append_new(formats, json_pack("{s:s, s:s, s:s?, s:s*}", "format", format->name, "name",
-                                                 default_name(&req->arena, format), "upstream_command",
-                                                 format->clients->upstream_command, "suggested_url",
-                                                 json_string_value(suggested)));
+        json_array_append_new(formats, json_pack("{s:s, s:s, s:s?, s:s*, s:s*}", "format", format->name,
+                                                 "name", default_name(&req->arena, format),
+                                                 "upstream_command", format->clients->upstream_command,
+                                                 "suggested_url", json_string_value(suggested),
+                                                 "malware_feed", protection_feed_offer(req, format)));
     }
     reply_json(req, 200,
                json_pack("{s:o, s:o, s:o}", "formats", formats, "presets",
@@ -111,7 +116,7 @@ static enum err quickstart_read(struct http_request *req, json_t *body, struct q
 {
     struct arena *a = &req->arena;
     const char *name = json_get_text(body, "name"), *storage = json_get_text(body, "storage");
-    const char *preset = json_get_text(body, "preset");
+    const char *preset = json_get_text(body, "preset"), *feed = json_get_text(body, "malware_feed");
     struct repository_row proxy;
     enum err e;
 
@@ -130,6 +135,8 @@ static enum err quickstart_read(struct http_request *req, json_t *body, struct q
         return fail_input(why, "trust_http", "'trust_http' has no effect for %s", q->format->name);
     if ((e = names_check(req, q, why)) || (*preset && (e = preset_read(req, q, preset, why))))
         return e;
+    if (*feed && (e = protection_feed_args(req, feed, &q->feed, why)))
+        return e;
     if (q->remotes && (e = remotes_understand(a, q->remotes, why)))
         return e;
     if (q->remotes)
@@ -141,15 +148,26 @@ static enum err quickstart_read(struct http_request *req, json_t *body, struct q
 
 /* --- creating --- */
 
-static void on_created(struct http_request *req, json_t *result)
+static void answer_send(struct http_request *req, json_t *result)
 {
     const struct quickstart *q = req->context;
-    json_t *answer =
-        json_pack("{s:s, s:s, s:s, s:s, s:O}", "format", q->format->name, "group", q->group, "hosted",
-                  q->hosted, "proxy", q->proxy, "created", json_object_get(result, "created"));
 
-    json_object_update(answer, q->report);
-    reply_done(req, 200, answer);
+    reply_done(req, 200, json_incref(q->answer));
+}
+
+static void on_created(struct http_request *req, json_t *result)
+{
+    struct quickstart *q = req->context;
+
+    q->answer = json_in(&req->arena, json_pack("{s:s, s:s, s:s, s:s, s:O, s:s?}", "format", q->format->name,
+                                               "group", q->group, "hosted", q->hosted, "proxy", q->proxy,
+                                               "created", json_object_get(result, "created"), "cooldown",
+                                               protection_cooldown_of(req, q->proxy)));
+    json_object_update(q->answer, q->report);
+    if (q->feed)
+        api_propose(req, "setting.merge", json_incref(q->feed), answer_send);
+    else
+        answer_send(req, NULL);
 }
 
 /* The arguments of repo.put. Takes `repo`. */
@@ -178,6 +196,8 @@ static void create(struct http_request *req)
 
     if (q->trusts_http)
         json_object_set_new(proxy, "trust_http", json_true());
+    if (!q->has_proxy)
+        protection_cooldown_add(req, q->format, proxy);
     api_propose(req, "repo.quickstart",
                 json_pack("{s:s, s:[o, o, o]}", "name", q->group, "puts",
                           put_args(req, q->hosted, "", hosted), put_args(req, q->proxy, "-proxy", proxy),

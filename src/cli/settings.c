@@ -55,9 +55,25 @@ int cli_settings_set(struct cli *cli, int argc, char **argv)
 
 /* --- cooldown --- */
 
+/* The global settings do not show the cooldown that the quick start or a proxy itself turns on. */
 int cli_cooldown_show(struct cli *cli, int argc, char **argv)
 {
-    return cli_get(cli, "/cooldown/config", NULL, NULL);
+    enum { NAMES_SHOWN = 10 };
+    struct arena *a = &cli->arena;
+    int code = cli_get(cli, "/cooldown/config", NULL, NULL), status;
+    json_t *names = json_in(a, json_object()), *proxy;
+    size_t i;
+
+    if (code != CLI_OK || cli->json)
+        return code;
+    const json_t *overview = json_in(a, cli_call(cli, "GET", "/cooldown/overview", NULL, &status));
+    json_array_foreach (json_object_get(overview, "repos"), i, proxy)
+        json_object_set_new(
+            names, arena_printf(a, "%s (%s)", json_get_text(proxy, "name"), json_get_text(proxy, "cooldown")),
+            json_null());
+    if (json_object_size(names) > 0)
+        cli_say_tamed("these proxies have a cooldown: %s", json_keys_text(a, names, NAMES_SHOWN));
+    return CLI_OK;
 }
 
 int cli_cooldown_set(struct cli *cli, int argc, char **argv)

@@ -48,6 +48,16 @@ const offlineProxies = (all) =>
                                                  href: repositoryUrl(r.name),
                                                }));
 
+/** @type {(all: Json[]) => Problem[]} */
+const undatedUpstreams = (all) =>
+    all.filter((r) => r.lacks_dates).map((r) => ({
+                                           tone: 'warn',
+                                           icon: 'shield',
+                                           title: t('attention.undated', {name: r.name}),
+                                           text: t('attention.undated.why'),
+                                           href: `${repositoryUrl(r.name)}/settings`,
+                                         }));
+
 /** @type {(all: Json[], reader: Reader) => Problem[]} */
 function suspendedRules(all, reader) {
   if (!reader.may('api_repository_permissions', 'update')) return [];
@@ -248,8 +258,8 @@ export async function attention(all, stats, continuous, reader) {
   const checks = [failedJobs, failingWork, damagedFiles, shortenedHistory, certificates, disks];
   const problems = [
     ...(continuous ? [...ownership(continuous), ...continuousBackup(continuous)] : []), ...matches,
-    ...directory, ...upstreams(all), ...offlineProxies(all), ...suspendedRules(all, reader), ...paused,
-    ...all.filter((r) => r.nearly_full).map(fullQuota),
+    ...directory, ...upstreams(all), ...offlineProxies(all), ...undatedUpstreams(all),
+    ...suspendedRules(all, reader), ...paused, ...all.filter((r) => r.nearly_full).map(fullQuota),
     ...(status ? [...members(status), ...storages(status), ...waitingUpgrade(status)] : []),
     ...(metrics ? checks.flatMap((check) => check(metrics)) : []),
     ...(continuous && stats.artifact_count ? fullBackups(continuous) : [])

@@ -50,20 +50,24 @@ async function presetCard(presets, formats, reader) {
 }
 
 /** @type {(about: Json, offered: Json, replaces: Element|null, reader: Reader) => HTMLElement} */
-function quickstartForm({format, name, upstream_command: command}, offered, replaces, reader) {
+function quickstartForm(
+    {format, name, upstream_command: command, malware_feed: feed}, offered, replaces, reader) {
   const presets = presetsFor(format, offered);
   const hint = command ? [t('upstream command'), ' ', copyField(command)] : t('about upstream');
   const fields = [
     {name: 'remotes', widget: remotesWidget, single: true, format, presets, hint},
     {name: 'name', type: 'text', required: true, hint: t('about name')},
+    ...(feed ? [{name: 'malware_feed', type: 'switch', default: true, hint: t('about malware_feed')}] : []),
     {name: 'force', type: 'switch', default: false},
     reviveField(),
   ];
   /** @param {Json} value */
-  async function submit(value) {
-    const made = await call('POST', '/quickstart', value);
+  async function submit({malware_feed: followsFeed = true, ...value}) {
+    const made = await call('POST', '/quickstart', {...value, malware_feed: followsFeed ? feed : undefined});
     await reader.go(`${repositoryUrl(made.group)}/setup`);
-    tell(made.created.length ? t('created', {names: made.created.join(', ')}) : t('nothing created'));
+    const created =
+        made.created.length ? t('created', {names: made.created.join(', ')}) : t('nothing created');
+    tell(made.cooldown ? `${created} ${t('with cooldown', {age: made.cooldown})}` : created);
   }
   const remotes = [{url: presets.find((preset) => !preset.isBuiltIn)?.url}];
   return form({

@@ -76,9 +76,12 @@ struct format_clients { /* static const; every member is optional, except `upstr
     /* Replaces the spellings of SBOM tools by those of the format; or NULL. */
     void (*purl_respell)(struct arena *a, struct purl *p);
     const char *osv;       /* the first word of OSV's name for the format */
+    bool osv_is_partial;   /* More follows that word, so it does not name the format's archive. */
     const char *osv_omits; /* a prefix of versions */
 
     /* --- pages and commands --- */
+    /* The quick start turns on a cooldown, because indexes have dates, and clients can fall back. */
+    bool starts_with_cooldown;
     bool has_folder_readers; /* some clients read versions from a folder's listing */
     /* Where clients look for a package: a path in the repository or, with a slash before it, of the server.
      * {repo} is the repository's name, {name} the package's, as index_name spells it. Default: "{name}". */

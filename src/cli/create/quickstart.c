@@ -112,7 +112,50 @@ static json_t *request_of(struct cli *cli, const char *format)
     return remotes_key_add(cli, json_object_get(body, "remotes")) ? body : NULL;
 }
 
+/* --- the malware feed --- */
+
+/* NULL: the server offers none. */
+static const char *feed_offered(struct cli *cli, const char *format)
+{
+    int status;
+    json_t *answer = json_in(&cli->arena, cli_call(cli, "GET", "/quickstart", NULL, &status)), *row;
+    size_t i;
+
+    json_array_foreach (json_object_get(answer, "formats"), i, row)
+        if (strcmp(json_get_text(row, "format"), format) == 0)
+            return json_string_at(row, "malware_feed");
+    return NULL;
+}
+
+/* Adds the wanted feed to the request. Returns the offer if nobody has accepted it, or NULL. */
+static const char *feed_choose(struct cli *cli, json_t *body)
+{
+    const char *url = cli_option(cli, "malware-feed");
+    const char *offer = url ? NULL : feed_offered(cli, json_get_text(body, "format"));
+
+    if (offer && cli_ask(cli, "Block known malware? The server will follow the advisories of osv.dev.", true))
+        url = offer;
+    if (url && strcmp(url, "none") != 0)
+        json_object_set_new(body, "malware_feed", json_string(url));
+    return url ? NULL : offer;
+}
+
 /* --- afterwards --- */
+
+static void protection_print(struct cli *cli, const json_t *body, const json_t *answer, const char *offer)
+{
+    if (json_string_at(answer, "cooldown"))
+        cli_say_tamed("New upstream versions are held back for %s, because most malware is found by then. To "
+                      "get one sooner, run "
+                      "`pantera allow`. To change that, run `pantera cooldown set`.",
+                      json_get_text(answer, "cooldown"));
+    if (json_string_at(body, "malware_feed"))
+        cli_say("Known malware is blocked once the feed has been read; see `pantera advisory sources`. If a "
+                "report is wrong, run "
+                "`pantera allow --override-blocks`.");
+    else if (offer)
+        cli_say_tamed("To block known malware too, run this command again with --malware-feed %s", offer);
+}
 
 static void repositories_print(const json_t *answer)
 {
@@ -157,6 +200,7 @@ int cli_repo_quickstart(struct cli *cli, int argc, char **argv)
 
     if (!body)
         return code ? code : CLI_USAGE;
+    const char *offer = feed_choose(cli, body);
     const json_t *answer =
         json_in(&cli->arena, cli_must(cli, "POST", "/quickstart", json_incref(body), &code));
     if (!answer) {
@@ -171,6 +215,7 @@ int cli_repo_quickstart(struct cli *cli, int argc, char **argv)
         return CLI_OK;
     }
     repositories_print(answer);
+    protection_print(cli, body, answer, offer);
     return cli_option(cli, "no-setup") ? CLI_OK : client_set_up(cli, json_get_text(answer, "group"));
 }
 

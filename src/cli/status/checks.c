@@ -219,6 +219,12 @@ static void repositories_evaluate(struct status_run *run)
                 status_note(run, STATUS_FAILING, "The upstream of '%s' is failing", name);
             if (json_integer_value(json_object_get(repo, "suspended_rules")) > 0)
                 status_note(run, STATUS_WARNING, "'%s' has suspended retention rules", name);
+            if (json_flag_at(repo, "lacks_dates"))
+                status_note(run, STATUS_WARNING,
+                            "The upstream of '%s' gives no release dates, so the cooldown holds nothing "
+                            "back. Use another upstream, or "
+                            "accept that with `pantera repo edit %s --set cooldown.unknown=allow`",
+                            name, name);
             if (json_flag_at(repo, "nearly_full"))
                 quota_note(run, repo);
             shared_names_note(run, repo);

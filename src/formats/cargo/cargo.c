@@ -448,6 +448,8 @@ const struct format_clients cargo_clients = {
     .contents = { { "*.crate", NULL, "Cargo.toml", contents_from_toml, .key = "dependencies" } },
     .purl = "cargo",
     .osv = "crates",
+    .osv_is_partial = true,
+    .starts_with_cooldown = true,
     .purl_separator = "/",
     .pull = "cargo add {name}@{version} --registry {word}{if_own}\ncargo add {name}@{version}{if_foreign}",
     .upstream_command = "grep -o '^[^#]*sparse+http[^\"]*' \"${CARGO_HOME:-$HOME/.cargo}/config.toml\"",

@@ -71,6 +71,7 @@ const struct format_clients gem_clients = {
                   { "*.gem", "data.tar.gz", "", NULL, .key = NULL } },
     .purl = "gem",
     .osv = "RubyGems",
+    .starts_with_cooldown = true,
     .purl_separator = "/",
     /* gem has no order of sources, so a hosted gem is taken only from ours. Its URL has the user's token. */
     .pull = "gem install {name} --version {version} --clear-sources --source "

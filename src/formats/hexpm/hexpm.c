@@ -487,6 +487,7 @@ const struct format_clients hexpm_clients = {
                   { "*.tar", "contents.tar.gz", "", NULL, .key = NULL } },
     .purl = "hex",
     .osv = "Hex",
+    .starts_with_cooldown = true,
     .pull = "mix hex.package fetch {name} {version} --repo={known_as}",
     .upstream_command = "mix hex.repo list",
     .upstream = { .indexes = { { "public_key", { "PUBLIC KEY" } }, { .path = "names" } },

@@ -41,6 +41,7 @@ const struct format_clients npm_clients = {
     .contents = { { "*.tgz", NULL, "package.json", manifest_read, .key = "dependencies" } },
     .purl = "npm",
     .osv = "npm",
+    .starts_with_cooldown = true,
     .purl_separator = "/",
     .pull = "npm install {package}@{version} --registry={repo_url}/",
     .upstream_command = "npm config get registry",

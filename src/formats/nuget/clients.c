@@ -78,6 +78,7 @@ const struct format_clients nuget_clients = {
     .contents = { { "*.nupkg", NULL, "*.nuspec", from_xml, .key = NULL } },
     .purl = "nuget",
     .osv = "NuGet",
+    .starts_with_cooldown = true,
     .purl_separator = "/",
     .pull = "dotnet add package {name} --version {version} --source {repo_url}/index.json",
     .upstream_command = "dotnet nuget list source",

@@ -302,6 +302,7 @@ const struct format_clients php_clients = {
     .contents = { { "*.zip", NULL, "composer.json", contents_from_json, .key = "require" } },
     .purl = "composer",
     .osv = "Packagist",
+    .starts_with_cooldown = true,
     .purl_separator = "/",
     .pull = "composer require {name}:{version}",
     .upstream_command = "composer config --global --list | grep '^.repositories.*url'",

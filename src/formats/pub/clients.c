@@ -21,6 +21,7 @@ const struct format_clients pub_clients = {
     .name_always = "^[A-Za-z0-9_]+$",
     .purl = "pub",
     .osv = "Pub",
+    .starts_with_cooldown = true,
     .index_path = "api/packages/{name}",
     .pull = "dart pub add {name}:{version} --hosted-url {repo_url}{if_hosted}\n"
             "PUB_HOSTED_URL={repo_url} dart pub add {name}:{version}{if_upstream}",

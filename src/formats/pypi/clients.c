@@ -139,6 +139,7 @@ const struct format_clients pypi_clients = {
                   { "*.whl", NULL, "METADATA", from_metadata, .key = "Requires-Dist:" } },
     .purl = "pypi",
     .osv = "PyPI",
+    .starts_with_cooldown = true,
     .purl_separator = "/",
     .pull = "pip install {name}=={version} --index-url {repo_url}/simple/",
     .upstream_command = "COLUMNS=999 pip download --help | grep -e '--index-url <'",

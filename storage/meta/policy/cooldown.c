@@ -72,6 +72,17 @@ void cooldown_seen(struct meta_reader *r, int64_t repo_id, const char *key,
     sql_end(q);
 }
 
+/* The paths of indexes begin with '.', which sorts before '/'. */
+bool cooldown_lacks_dates(struct meta_reader *r, int64_t repo_id)
+{
+    return sql_exists(
+        r,
+        "SELECT 1 WHERE (SELECT max(released_ms) FROM (SELECT path, released_ms FROM upstream "
+        "WHERE repo_id = ?1 AND path > '/' LIMIT 200) u CROSS JOIN artifact a "
+        "ON a.repo_id = ?1 AND a.path = u.path WHERE a.version NOT NULL AND a.doc NOT NULL) <= 0",
+        repo_id);
+}
+
 /* The '+' stops SQLite from using an index for the filter: it walks the index of the ORDER BY
  * instead, and reads only one page. */
 #define WHERE                                                                                                \

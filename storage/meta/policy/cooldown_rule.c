@@ -138,20 +138,50 @@ static struct cooldown_rule rule_read(const json_t *rule, struct cooldown_rule o
     return otherwise;
 }
 
-static struct cooldown_rule global_rule(const json_t *config)
+static const struct cooldown_rule NO_COOLDOWN = { .enabled = false, .age_ms = DEFAULT_AGE_MS };
+
+static const json_t *settings_of_type(const json_t *config, const char *type)
 {
-    return rule_read(config, (struct cooldown_rule){ .enabled = false, .age_ms = DEFAULT_AGE_MS });
+    return json_object_get(json_object_get(config, "repo_types"), type);
 }
 
-static struct cooldown_rule type_rule(const json_t *config, const char *type)
+static const json_t *settings_of_repository(const json_t *repo_config)
 {
-    return rule_read(json_object_get(json_object_get(config, "repo_types"), type), global_rule(config));
+    return json_object_get(json_object_get(repo_config, "repo"), "cooldown");
+}
+
+/* True if someone has set the key, globally or for the type. */
+static bool is_set(const json_t *config, const char *type, const char *key)
+{
+    return json_object_get(config, key) || json_object_get(settings_of_type(config, type), key);
+}
+
+/* A proxy's `default` comes last, so every other setting overrides it. Nobody has chosen it, so it must not
+ * stop an upstream that has no dates. */
+static struct cooldown_rule default_rule(const json_t *config, const char *type, const json_t *own)
+{
+    struct cooldown_rule rule = NO_COOLDOWN;
+    int64_t age_ms;
+
+    if (!age_read(json_string_value(json_object_get(own, "default")), &age_ms))
+        return rule;
+    rule.unknown = COOLDOWN_ALLOW;
+    if (!is_set(config, type, "enabled")) {
+        rule.enabled = true;
+        rule.age_ms = age_ms;
+    }
+    return rule;
+}
+
+static struct cooldown_rule type_rule(const json_t *config, const char *type, struct cooldown_rule otherwise)
+{
+    return rule_read(settings_of_type(config, type), rule_read(config, otherwise));
 }
 
 struct cooldown_rule cooldown_rule(const json_t *config, const char *type, const json_t *repo_config)
 {
-    struct cooldown_rule rule = type_rule(config, type);
-    const json_t *own = json_object_get(json_object_get(repo_config, "repo"), "cooldown");
+    const json_t *own = settings_of_repository(repo_config);
+    struct cooldown_rule rule = type_rule(config, type, default_rule(config, type, own));
 
     if (!type_is_proxy(type))
         return (struct cooldown_rule){ .enabled = false, .age_ms = rule.age_ms };
@@ -162,6 +192,14 @@ struct cooldown_rule cooldown_rule(const json_t *config, const char *type, const
         json_is_string(json_object_get(own, "frozen_at")))
         rule.enabled = true;
     return rule_read(own, rule);
+}
+
+bool cooldown_spares_undated_by_default(const json_t *config, const char *type, const json_t *repo_config)
+{
+    const struct cooldown_rule rule = cooldown_rule(config, type, repo_config);
+
+    return rule.enabled && rule.unknown == COOLDOWN_ALLOW && !is_set(config, type, "unknown") &&
+           !json_object_get(settings_of_repository(repo_config), "unknown");
 }
 
 struct cooldown_ruling cooldown_rule_judge(const struct cooldown_rule *rule, int64_t released_ms,
@@ -202,7 +240,7 @@ static json_t *rule_describe(struct cooldown_rule rule)
 
 json_t *cooldown_config_describe(const json_t *config)
 {
-    struct cooldown_rule global = global_rule(config);
+    struct cooldown_rule global = rule_read(config, NO_COOLDOWN);
     const char *contact = cooldown_contact(config), *type;
     json_t *all = rule_describe(global), *by_type = json_object(), *rule;
     char text[32];
@@ -212,7 +250,7 @@ json_t *cooldown_config_describe(const json_t *config)
                         global.frozen_ms ? json_string(clock_rfc3339(global.frozen_ms, text)) : json_null());
     json_object_set_new(all, "release_contact", contact ? json_string(contact) : json_null());
     json_object_foreach (json_object_get(config, "repo_types"), type, rule) {
-        json_t *shown = rule_describe(type_rule(config, type));
+        json_t *shown = rule_describe(type_rule(config, type, NO_COOLDOWN));
         static const char *const own[] = { "unknown", "frozen_at" };
         for (unsigned i = 0; i < 2; i++) /* not inherited ones: a client may write this back */
             if (json_object_get(rule, own[i]))

@@ -24,6 +24,8 @@ async function quickstart() {
   await press('Create and set up a client');
   await see('This field is required.');
   await page.keyboard.type(order.upstream); // the wrong field has the focus
+  assert.ok(await page.getByLabel('Block known malware').isChecked());
+  await page.getByLabel('Block known malware').press('Space'); // The real feed is out of reach.
   await page.getByText('Credentials', { exact: true }).click();
   await fill('Token', order.token);
   await inspect('quickstart');

@@ -31,7 +31,7 @@ enum cooldown_unknown {
     COOLDOWN_ALLOW,
     COOLDOWN_BLOCK,
 };
-/* The settings for one repository: its own, else those of its type, else the global ones. */
+/* The settings for one repository: its own, those of its type, the global ones, and last its default. */
 struct cooldown_rule {
     bool enabled;
     int64_t age_ms;
@@ -56,6 +56,10 @@ enum err cooldown_freeze_check(const char *key, const json_t *value, struct why 
 const char *cooldown_contact(const json_t *config);
 /* `config`: the setting COOLDOWN_SETTING, or NULL; `repo_config`: {"repo": {...}}, or NULL. */
 struct cooldown_rule cooldown_rule(const json_t *config, const char *type, const json_t *repo_config);
+/* True if versions without a date skip the proxy's cooldown, although nobody has asked for that. */
+bool cooldown_spares_undated_by_default(const json_t *config, const char *type, const json_t *repo_config);
+/* True if a sample of the proxy's cached versions has no release date at all. */
+bool cooldown_lacks_dates(struct meta_reader *r, int64_t repo_id);
 /* Checks a configuration that a client sends, complete or in part. BAD_REQUEST names the
  * mistake. */
 enum err cooldown_config_check(const json_t *body, struct why *why);
