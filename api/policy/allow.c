@@ -122,8 +122,7 @@ static bool body_names_version(struct http_request *req, const char *type)
 
 /* --- what the kinds share --- */
 
-/* Returns the arguments that all kinds have, in the request's memory. NULL: an error has been sent. */
-static json_t *common_args(struct http_request *req)
+json_t *exception_args(struct http_request *req)
 {
     const json_t *body = req->call->body, *expires = json_object_get(body, "expires");
     const char *repo = json_string_at(body, "repo"), *reason = json_get_text(body, "reason");
@@ -261,7 +260,7 @@ static void version_allow(struct http_request *req, enum override_limit limit, e
 {
     const json_t *body = req->call->body;
     const char *package = json_get_text(body, "subject");
-    json_t *args = common_args(req);
+    json_t *args = exception_args(req);
     struct why why;
     enum err e = OK;
 
@@ -377,7 +376,7 @@ static void package_allow(struct http_request *req)
     const struct exception e = { .repo = json_string_at(body, "repo"),
                                  .subject = json_get_text(body, "subject"),
                                  .version = version ? version : "*" };
-    json_t *args = common_args(req);
+    json_t *args = exception_args(req);
     struct why why;
 
     if (!args)
@@ -430,7 +429,7 @@ static void advisory_allow(struct http_request *req)
     const char *id = json_get_text(req->call->body, "subject"),
                *repo = json_string_at(req->call->body, "repo");
     const char *type = api_repository_type(req, repo);
-    json_t *args = common_args(req);
+    json_t *args = exception_args(req);
 
     if (!args)
         return;

@@ -13,6 +13,10 @@ const char *exception_id(struct arena *a, const struct exception *e);
 /* Sends a new exception, with the pins that still keep its versions out of the index. Takes `exception`. */
 void exception_reply(struct http_request *req, json_t *exception);
 
+/* Returns the arguments that all kinds of exceptions have, from the body's `repo`, `reason` and `expires`.
+ * NULL: an error has been sent. */
+json_t *exception_args(struct http_request *req);
+
 struct version_block {
     int64_t id, created_ms;
     const char *reason;

@@ -87,7 +87,7 @@ static json_t *affected_fetch(struct cli *cli, const char *route, json_t *body, 
 /* Asks about all packages of --from, and prints the lines that the server does not understand. */
 static json_t *list_fetch(struct cli *cli, struct package_list *list, int *ret_exit)
 {
-    *ret_exit = package_list_read(cli, list);
+    *ret_exit = package_list_read(cli, LISTS_AND_LOCK_FILES, list);
     if (*ret_exit != CLI_OK)
         return NULL;
     json_t *questions = json_array(), *problem;
@@ -101,7 +101,7 @@ static json_t *list_fetch(struct cli *cli, struct package_list *list, int *ret_e
         json_array_insert_new(
             json_object_get(answer, "unchecked"), 0,
             json_pack("{s:s, s:o}", "kind", "lines", "message",
-                      json_sprintf("lines in the list that could not be parsed (%u)", list->problems)));
+                      json_sprintf("entries in the file that could not be used (%u)", list->problems)));
     json_array_foreach (json_object_get(answer, "problems"), i, problem) {
         size_t index = (size_t)json_integer_value(json_object_get(problem, "index"));
         package_list_problem(list, index < list->count ? list->entries[index].line : 0,

@@ -139,7 +139,7 @@ static int list_block(struct cli *cli)
         cli_say("--reason is required; developers will see it when a download is blocked");
         return CLI_USAGE;
     }
-    int code = package_list_read(cli, &list);
+    int code = package_list_read(cli, LISTS_ONLY, &list);
     if (code != CLI_OK)
         return code;
     if (list.is_ambiguous) {

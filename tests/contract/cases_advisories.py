@@ -55,6 +55,32 @@ def _(s):
     s.expect(400, "GET", "/advisory-matches?days=0")
 
 
+def locked(s):
+    return {
+        "repositories": [s.repo("npm")],
+        "versions": [{"format": "npm", "package": "a", "version": "1.0.0"}],
+    }
+
+
+@case("POST /locks/check", "200; 400; 404")
+def _(s):
+    lock = locked(s)
+    items = s.expect(200, "POST", "/locks/check", lock).json()["items"]
+    assert [(item["verdict"], item["cause"]) for item in items] == [("unchecked", "unknown")]
+    s.expect(400, "POST", "/locks/check", lock | {"versions": []})
+    s.expect(404, "POST", "/locks/check", lock | {"repositories": ["missing"]})
+
+
+@case("POST /locks/allow", "200; 400; 404")
+def _(s):
+    lock = locked(s) | {"reason": "urgent"}
+    assert [item["allowed"] for item in s.expect(200, "POST", "/locks/allow", lock).json()["items"]] == [
+        False
+    ]
+    s.expect(400, "POST", "/locks/allow", lock | {"expires": "2020-01-01T00:00:00Z"})
+    s.expect(404, "POST", "/locks/allow", lock | {"repositories": ["missing"]})
+
+
 @case("POST /affected", "200; 400")
 def _(s):
     questions = [{"q": "npm:never", "versions": "^1"}, {"q": "npm:a@what?"}, {"q": imported(s)}]

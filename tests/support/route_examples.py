@@ -245,6 +245,11 @@ class RouteObjects:
         return self.must("POST", f"{API}/service-accounts/{self.service_account}/tokens", {})["id"]
 
     @once
+    def locked(self):
+        versions = [{"format": "npm", "package": "lib", "version": "1.0.0"}]
+        return {"repositories": [self.server.repository("hidden-npm")], "versions": versions}
+
+    @once
     def rule_body(self):
         repositories = [self.server.repository(f"hidden-{kind}") for kind in ("pypi", "cargo")]
         return trust_rule(f"https://{self.new}.example", self.service_account, repositories, keys=key_set())
@@ -544,6 +549,8 @@ EXAMPLES = {
     "settings_section_put": Example({"connection_timeout": 15000}),
     "cooldown_config_put": Example({"enabled": False, "minimum_allowed_age": "5d"}),
     "cooldown_unblock_post": Example({"artifact": "lib", "version": "1.0.0"}),
+    "locks_check_post": lambda s: Example(s.locked),
+    "locks_allow_post": lambda s: Example(s.locked | REASON),
     "affected_post": lambda s: Example({"questions": [{"q": "npm:a"}]}),
     "scans_put": lambda s: Example({"bomFormat": "CycloneDX"}),
     "exceptions_post": lambda s: Example({"kind": "package", "subject": s.new, **REASON}),

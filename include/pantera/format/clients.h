@@ -91,6 +91,11 @@ struct format_clients { /* static const; every member is optional, except `upstr
      * below /ROOT/REPOSITORY (format.root). It returns NULL if there is no such download. Default:
      * the stored path. */
     const char *(*download_path)(struct arena *a, const char *stored);
+    /* Where clients download a version that a lock file names: a path in the repository, not encoded. `file`
+     * is the file's name, or NULL for the usual one. If versions have no usual file, the result is a document
+     * that exists only if the version does. NULL: a name and a version do not lead to a file in this
+     * format. */
+    const char *(*version_path)(struct arena *a, const char *package, const char *version, const char *file);
     /* Commands that install a file, one on each line. They work after the steps of setup.toml. Placeholders:
      * those of values.c, {file_url}, {repo}, {known_as}, and {package}, {group}, {name}, {version} of the
      * file's identity. {if_own} holds for a hosted file, {if_foreign} for others, {if_named} if name and

@@ -47,6 +47,10 @@ struct explanation { /* the request's memory */
     const struct waiting_pins *pins;      /* that keep releases out of the index (registry/pins.h); or NULL */
     bool held_is_whole;                   /* the cooldown allows every other version of the index */
     const struct waiting_target *waiting; /* or NULL */
+    int64_t until_ms;                     /* when the policy's refusal of the file ends; 0: unknown */
+    /* Set by the caller: upstream is not asked about a file if its index says all that the policy needs. */
+    bool trusts_index;
+    bool lacks_sha256; /* The allowed file is not stored, and nothing has told its SHA-256. */
 };
 
 /* Adds a step. `repo` may be NULL. */

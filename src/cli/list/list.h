@@ -24,12 +24,14 @@ struct package_list {
     bool is_quiet;     /* problems are only counted */
 };
 
+enum list_input { LISTS_ONLY, LISTS_AND_LOCK_FILES };
+
 /* A command takes either one package as its word, or a list. False: the error was printed. */
 bool package_list_options_fit(const struct cli *cli, int argc);
 /* Reads --from, and names each line that it cannot read. Returns an exit code, which is CLI_OK if there is
  * at least one entry. */
-int package_list_read(struct cli *cli, struct package_list *ret);
-/* Prints and counts the problem of a line. */
+int package_list_read(struct cli *cli, enum list_input input, struct package_list *ret);
+/* Prints and counts the problem of a line. The entries of lock files have line 0. */
 void package_list_problem(struct package_list *list, unsigned line, const char *message);
 
 /* entry.c: reads `text`, which is a name and its versions. `format` may be NULL. NOT_FOUND: the format is

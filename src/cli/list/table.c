@@ -12,7 +12,9 @@
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/format.h"
 #include "src/cli/list/list.h"
+#include "src/cli/lock/lock.h"
 
 enum { CELLS_MAX = 64, HEADER_LINE_MAX = 10, NO_COLUMN = -1 };
 enum column { COLUMN_NAME, COLUMN_VERSIONS, COLUMN_NAMESPACE, COLUMN_FORMAT, COLUMN_TYPE, COLUMNS };
@@ -191,7 +193,9 @@ void package_list_problem(struct package_list *list, unsigned line, const char *
     char *text = arena_strdup(&list->cli->arena, message);
 
     cli_tame(text);
-    if (!list->is_quiet)
+    if (!line)
+        cli_say("%s: %s", list->path, text);
+    else if (!list->is_quiet)
         cli_say("%s, line %u: %s", list->path, line, text);
     list->problems++;
 }
@@ -403,18 +407,34 @@ bool package_list_options_fit(const struct cli *cli, int argc)
     return fits;
 }
 
-static bool is_named_like_a_lock_file(const char *path)
+/* Entries without a version in a registry are problems, because the command cannot say anything about
+ * them. */
+static int lock_entries_add(struct package_list *list, const char *text)
 {
-    static const char *const patterns[] = { "*.lock",       "*.lockfile",   "*[-.]lock.*",
-                                            "pylock*.toml", "*shrinkwrap*", "go.sum" };
+    struct lock_file lock;
 
-    for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
-        if (fnmatch(patterns[i], basename(path), 0) == 0)
-            return true;
-    return false;
+    if (!lock_file_parse(list->cli, list->path, text, &lock))
+        return CLI_USAGE;
+    struct arena *a = &list->cli->arena;
+    for (const struct lock_entry *e = lock.entries; e < lock.entries + lock.count; e++) {
+        if (e->source == LOCK_LOCAL)
+            continue;
+        if (e->source != LOCK_REGISTRY) {
+            package_list_problem(
+                list, 0, arena_printf(a, "%s was not checked: %s", e->package, lock_source_text(e->source)));
+            continue;
+        }
+        list->entries = arena_grow(a, list->entries, list->count, sizeof *list->entries);
+        list->entries[list->count++] =
+            (struct list_entry){ .package = format_purl(a, e->format, e->package, e->version),
+                                 .has_versions = true };
+    }
+    if (!list->count)
+        cli_say("%s contains no packages from a registry", list->path);
+    return list->count ? CLI_OK : CLI_USAGE;
 }
 
-int package_list_read(struct cli *cli, struct package_list *ret)
+int package_list_read(struct cli *cli, enum list_input input, struct package_list *ret)
 {
     const char *text;
     struct why why;
@@ -428,10 +448,18 @@ int package_list_read(struct cli *cli, struct package_list *ret)
         cli_say("%s is not valid UTF-8. Save it as UTF-8 (in Excel, choose \"CSV UTF-8\")", ret->path);
         return CLI_USAGE;
     }
-    ret->is_quiet = is_named_like_a_lock_file(ret->path); /* Some of them are plain lists. */
+    if (lock_file_is_known(ret->path, text)) {
+        if (input == LISTS_AND_LOCK_FILES)
+            return lock_entries_add(ret, text);
+        cli_say("%s is a lock file or an SBOM, which lists good versions too. To check it, run `pantera lock "
+                "check`",
+                ret->path);
+        return CLI_USAGE;
+    }
+    ret->is_quiet = lock_file_is_named_like_one(ret->path); /* Some of them are plain lists. */
     lines_read(ret, text_tidy(&cli->arena, text));
     if (ret->is_quiet && ret->problems) {
-        cli_say("%s looks like a lock file, which --from cannot read. List one FORMAT:PACKAGE@VERSION per "
+        cli_say("%s looks like a lock file that --from cannot read. List one FORMAT:PACKAGE@VERSION per "
                 "line, or use CSV with the headers Package and Version",
                 ret->path);
         return CLI_USAGE;

@@ -101,6 +101,13 @@ static json_t *public_registries_ask(struct arena *a, const json_t *commands)
     return found;
 }
 
+json_t *sources_public_of_format(struct arena *a, const char *format)
+{
+    const json_t *answer = json_in(a, json_pack("{s:s}", "format", format));
+
+    return public_registries_ask(a, json_object_get(project_rules(a, setup_table_read(a), answer), "public"));
+}
+
 bool source_is_public(struct sources *s, const char *url)
 {
     if (!s->public)

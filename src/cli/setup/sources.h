@@ -18,6 +18,8 @@ const char *source_url_next(struct arena *a, const char *text, const char **at);
 bool source_is_here(const struct sources *s, const char *url); /* any URL of this server */
 /* True for the built-in registry of the format's clients. It may run those clients. */
 bool source_is_public(struct sources *s, const char *url);
+/* The built-in registries of a format's clients, as keys in the form of url_source. It runs those clients. */
+json_t *sources_public_of_format(struct arena *a, const char *format);
 /* True if only this registry would supply its packages to the repository, or if --from says so. `package` is
  * the one name or scope that matters, or NULL. It may ask the server. If the repository has a proxy of the
  * registry, `*ret_advice` says how to keep other proxies out. Otherwise it is NULL. */

@@ -35,6 +35,7 @@ static const struct noun_row {
     NOUN("cooldown", "Hold back new upstream versions"),
     NOUN("advisory", "Import and look up vulnerability and malware advisories"),
     COMMAND("allow"),
+    NOUN("lock", "Check lock files against the policy, and allow what they need"),
     NOUN("exception", "List and remove the exceptions to the policy"),
     NOUN("affected", "Find out who downloaded a version, and what contains it"),
     NOUN("scan", "Scan container images with syft, Trivy or Grype"),

@@ -440,6 +440,11 @@ static const char *download_path(struct arena *a, const char *stored)
     return name ? arena_printf(a, API "/%s/%s/download", name, values[1]) : NULL;
 }
 
+static const char *version_path(struct arena *a, const char *package, const char *version, const char *file)
+{
+    return arena_printf(a, API "/%s/%s/download", package, version);
+}
+
 const struct format_clients cargo_clients = {
     .name_always = "^[^/.]+$",
     .suffixes = { ".crate" },
@@ -464,6 +469,7 @@ const struct format_clients cargo_clients = {
     .plain_uploads = { ".crate" },
     .generated = ".* index/* *.json [123]/* [!/][!/]/[!/][!/]/*",
     .download_path = download_path,
+    .version_path = version_path,
 };
 
 const struct format cargo_format = {

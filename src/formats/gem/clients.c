@@ -62,6 +62,11 @@ static const char *download_path(struct arena *a, const char *stored)
     return arena_printf(a, "gems/%s", path_file_name(stored));
 }
 
+static const char *version_path(struct arena *a, const char *package, const char *version, const char *file)
+{
+    return file ? arena_printf(a, "gems/%s", file) : arena_printf(a, "gems/%s-%s.gem", package, version);
+}
+
 const struct format_clients gem_clients = {
     .name_always = NAME_ONE_SEGMENT,
     .name_seldom = NAME_WITH_VERSION,
@@ -88,4 +93,5 @@ const struct format_clients gem_clients = {
     .migrates_from = "rubygems gems",
     .generated = ".* *specs.4.8* quick/* info/* api/* versions names",
     .download_path = download_path,
+    .version_path = version_path,
 };

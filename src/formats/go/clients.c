@@ -80,11 +80,17 @@ static void go_purl_respell(struct arena *a, struct purl *p)
     }
 }
 
+static const char *version_path(struct arena *a, const char *package, const char *version, const char *file)
+{
+    return arena_printf(a, "%s/@v/%s.zip", go_escape(a, package), go_escape(a, version));
+}
+
 const struct format_clients go_clients = {
     .name_always = "^[^:]+$",
     .name_seldom = "[-/]v[0-9]+\\.[0-9]+\\.[0-9]+[^/]*$",
     .index_path = "{name}/@v/list",
     .index_name = go_escape,
+    .version_path = version_path,
     .contents = { { "*.zip", NULL, "go.mod", from_directives, .key = "require" },
                   { "*.mod", NULL, NULL, from_directives, .key = "require" } },
     .purl = "golang",

@@ -479,6 +479,11 @@ static const char *download_path(struct arena *a, const char *stored)
     return arena_printf(a, "%s/%s", folder, path_file_name(stored));
 }
 
+static const char *version_path(struct arena *a, const char *package, const char *version, const char *file)
+{
+    return arena_printf(a, "tarballs/%s-%s.tar", package, version);
+}
+
 const struct format_clients hexpm_clients = {
     .presets = presets,
     .name_always = "^[^/.]+$",
@@ -499,6 +504,7 @@ const struct format_clients hexpm_clients = {
     .migrates_from = "hex",
     .generated = ".* names versions public_key packages/* installs/*",
     .download_path = download_path,
+    .version_path = version_path,
 };
 
 const char *variant_hexpm(struct arena *a, const char *path)

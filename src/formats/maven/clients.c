@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "pantera/parse/xml.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/maven/maven.h"
@@ -151,10 +152,19 @@ static const struct upstream_preset presets[] = {
     { 0 },
 };
 
+static const char *version_path(struct arena *a, const char *package, const char *version, const char *file)
+{
+    const char *folder = folders(a, package);
+
+    if (!file)
+        file = arena_printf(a, "%s-%s.jar", path_file_name(folder), version);
+    return arena_printf(a, "%s/%s/%s", folder, version, file);
+}
+
 #define MAVEN_CLIENTS                                                                                        \
     .has_folder_readers = true, .name_always = "^[^/]+[.:][^/]+$",                                           \
     .name_seldom = ":[0-9]+\\.[0-9]|" NAME_WITH_VERSION, .suffixes = { ".jar", ".war", ".aar", ".pom" },     \
-    .index_path = "{name}/maven-metadata.xml", .index_name = folders,                                        \
+    .index_path = "{name}/maven-metadata.xml", .index_name = folders, .version_path = version_path,          \
     .contents = { { "*.pom", NULL, NULL, from_xml, .key = NULL } }, .purl = "maven", .osv = "Maven",         \
     .purl_separator = ":", .presets = presets,                                                               \
     .pull = "mvn dependency:get -Dartifact={group}:{name}:{version} "                                        \

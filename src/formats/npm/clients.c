@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "src/formats/common/clients.h"
+#include "src/formats/npm/names.h"
 
 /* npm's URLs write the slash after a scope as "%2f". A scope alone becomes "@scope/", which is refused as
  * the beginning of a name. */
@@ -34,12 +35,18 @@ static const struct upstream_preset presets[] = {
     { 0 },
 };
 
+static const char *version_path(struct arena *a, const char *package, const char *version, const char *file)
+{
+    return npm_tarball_path(a, package, version);
+}
+
 const struct format_clients npm_clients = {
     .presets = presets,
     .name_always = "^(@[^/]+/)?[^/]+$",
     .name_seldom = NAME_WITH_VERSION,
     .contents = { { "*.tgz", NULL, "package.json", manifest_read, .key = "dependencies" } },
     .purl = "npm",
+    .version_path = version_path,
     .osv = "npm",
     .starts_with_cooldown = true,
     .purl_separator = "/",

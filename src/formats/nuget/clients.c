@@ -6,10 +6,12 @@
 #include <fnmatch.h>
 #include <string.h>
 
+#include "pantera/base/text.h"
 #include "pantera/http.h"
 #include "pantera/parse/xml.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/verbs.h"
+#include "src/formats/nuget/nuget.h"
 
 const struct notation nuget_notation = {
     .name_example = "Newtonsoft.Json@13.0.1",
@@ -69,6 +71,14 @@ static const char *download_path(struct arena *a, const char *stored)
     return arena_printf(a, "content/%s", stored);
 }
 
+static const char *version_path(struct arena *a, const char *package, const char *version, const char *file)
+{
+    const char *id = text_lower(a, package);
+    const char *key = nuget_version_valid(version) ? nuget_version_key(a, version) : version;
+
+    return arena_printf(a, "content/%s/%s/%s.%s.nupkg", id, key, id, key);
+}
+
 const struct format_clients nuget_clients = {
     .name_always = NAME_ONE_SEGMENT,
     .name_seldom = "[-.][0-9]+\\.[0-9]+\\.[0-9]+",
@@ -94,4 +104,5 @@ const struct format_clients nuget_clients = {
     .imported_last = ".snupkg",
     .generated = ".* *.nuspec",
     .download_path = download_path,
+    .version_path = version_path,
 };

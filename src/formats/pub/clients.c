@@ -16,6 +16,11 @@ static const struct upstream_preset presets[] = {
     { 0 },
 };
 
+static const char *version_path(struct arena *a, const char *package, const char *version, const char *file)
+{
+    return arena_printf(a, "api/archives/%s-%s.tar.gz", package, version);
+}
+
 const struct format_clients pub_clients = {
     .presets = presets,
     .name_always = "^[A-Za-z0-9_]+$",
@@ -23,6 +28,7 @@ const struct format_clients pub_clients = {
     .osv = "Pub",
     .starts_with_cooldown = true,
     .index_path = "api/packages/{name}",
+    .version_path = version_path,
     .pull = "dart pub add {name}:{version} --hosted-url {repo_url}{if_hosted}\n"
             "PUB_HOSTED_URL={repo_url} dart pub add {name}:{version}{if_upstream}",
     .contents = { { "*.tar.gz", NULL, "pubspec.yaml", contents_from_yaml, .key = "dependencies" } },

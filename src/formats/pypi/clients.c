@@ -128,6 +128,17 @@ static const char *download_path(struct arena *a, const char *stored)
     return arena_printf(a, "%s/%s/%s.metadata", values[0], version, values[1]);
 }
 
+static const char *version_path(struct arena *a, const char *package, const char *version, const char *file)
+{
+    const char *project = pypi_name_normal(a, package);
+    struct pypi_file parsed;
+
+    if (!file)
+        return arena_printf(a, "pypi/%s/%s/json", project, version);
+    return arena_printf(a, "%s/%s/%s", project,
+                        pypi_file_parse(a, project, file, &parsed) ? parsed.version.text : "unknown", file);
+}
+
 const struct format_clients pypi_clients = {
     .presets = presets,
     .name_always = NAME_ONE_SEGMENT,
@@ -157,4 +168,5 @@ const struct format_clients pypi_clients = {
     .plain_uploads = { ".whl", ".tar.gz", ".zip" },
     .generated = ".* simple simple/* *.metadata",
     .download_path = download_path,
+    .version_path = version_path,
 };

@@ -601,7 +601,8 @@ void flight_join(struct worker *w, const struct repo *repo, const struct flight_
     uv_mutex_lock(&lock);
     for (flight = *place; flight; flight = flight->next)
         if (flight->repo.id == repo->id && flight->order.peek == o->peek && flight->order.sizes == o->sizes &&
-            flight->order.unreachable == o->unreachable && strcmp(flight->order.file.path, o->file.path) == 0)
+            flight->order.trusts_index == o->trusts_index && flight->order.unreachable == o->unreachable &&
+            strcmp(flight->order.file.path, o->file.path) == 0)
             break;
     if (!flight) {
         fresh = true;

@@ -34,12 +34,13 @@ struct flight_order {
     uint64_t caller;                 /* as in upstream_request */
     bool refresh;                    /* ask conditionally for a file that changes */
     bool date;                       /* fetch only Last-Modified; the path names the row that keeps it */
-    bool peek;       /* only find out whether upstream has the file and the policy allows it; store nothing */
-    bool sizes;      /* The peek answers a client's HEAD, so it counts like a download for the policy. */
-    bool background; /* no client waits for it, so it is not a miss of the cache */
-    bool unreachable; /* the path has a copy, but its store fails: fetch an unstored one (unstored.h) */
-    bool has_rivals;  /* another member may answer if this fetch fails */
-    bool unnamed;     /* no index names the file, so its package and version are a guess */
+    bool peek; /* only find out whether upstream has the file and the policy allows it; store nothing */
+    bool trusts_index; /* The peek ends at the index, if that says all that the policy needs. */
+    bool sizes;        /* The peek answers a client's HEAD, so it counts like a download for the policy. */
+    bool background;   /* no client waits for it, so it is not a miss of the cache */
+    bool unreachable;  /* the path has a copy, but its store fails: fetch an unstored one (unstored.h) */
+    bool has_rivals;   /* another member may answer if this fetch fails */
+    bool unnamed;      /* no index names the file, so its package and version are a guess */
 };
 
 struct flight_view {

@@ -11,6 +11,7 @@
 #include "pantera/base/text.h"
 #include "pantera/base/work.h"
 #include "pantera/meta/artifacts/package.h"
+#include "pantera/meta/policy/block.h"
 #include "src/registry/index/forms.h"
 #include "src/registry/index/readers.h"
 #include "src/registry/index/served.h"
@@ -379,18 +380,47 @@ static void evicted_date_take(const struct package_file_facts *evicted, void *fl
             identity_date(f->order.file.named_by_index, listed->released_ms, evicted->released_ms);
 }
 
+/* True if upstream's response could not change the verdict about the listed file. It could have the only
+ * date, or redirect to a blocked address. */
+static bool index_is_enough(struct flight *f)
+{
+    const struct file_want *want = &f->order.file;
+    const struct repo *repo = flight_repo(f);
+
+    if (!repo || !want->package || !want->locate || f->order.unnamed ||
+        blocks_exist(f->worker->reader, BLOCK_UPSTREAM))
+        return false;
+    return f->facts.released_ms ||
+           (!want->index_optional && !policy_has_cooldown(f->worker->registry, repo, want->package));
+}
+
+/* Ends a peek without a request for the file. */
+static void peek_end_at_index(struct flight *f)
+{
+    const struct digest_values wanted = flight_wanted_digests(f);
+
+    flight_show_head(f, f->facts.size, &wanted);
+    flight_end(f, OK, NULL);
+}
+
 void fetch_located(struct flight *f)
 {
     struct why why = { "" };
 
     if (f->facts.digests.kinds)
         evicted_file_facts(f->worker->reader, f->repo.id, f->order.file.path, evicted_date_take, f);
-    enum err e = f->facts.released_ms ? flight_judge(f, f->facts.released_ms, &why) : OK;
+    enum err e = OK;
+    if (f->order.trusts_index && flight_repo(f)) /* No bytes will come whose digest could be checked. */
+        e = digests_judge(f->worker->registry, f->repo.id, &f->facts.digests, &why);
+    if (e == OK && f->facts.released_ms)
+        e = flight_judge(f, f->facts.released_ms, &why);
 
     if (f->record.absence == ABSENCE_UNLISTED) /* The index has the file now. */
         f->record.absence = ABSENCE_NONE;
     if (e)
         flight_end(f, e, &why);
+    else if (f->order.trusts_index && index_is_enough(f))
+        peek_end_at_index(f);
     else
         flight_fetch(f);
 }

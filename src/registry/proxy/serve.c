@@ -84,6 +84,8 @@ static enum progress serve_fail(struct serve *s)
     rate_limit_pass_on(s->req, repo, o->err);
     if (o->err == ERR_FORBIDDEN || o->err == ERR_UNAVAILABLE)
         retry_after_set(s->req, o->until_ms);
+    if (o->err == ERR_FORBIDDEN && s->req->explanation)
+        s->req->explanation->until_ms = o->until_ms;
     if (!o->err && s->req->reach && s->want.named_by_index)
         o->err = reach_refusal(s->req->reach, s->req, s->want.path, &o->why);
     if (has_record && outcome_kind(o) <= OUTCOME_ABSENT) {

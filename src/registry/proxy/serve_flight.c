@@ -381,8 +381,9 @@ static void serve_sized(struct serve *s, struct flight_view *v)
 }
 
 /* Upstream has the file, and the policy allows it: a real request would get it now. */
-static void serve_found(struct serve *s)
+static void serve_found(struct serve *s, const struct flight_view *v)
 {
+    s->req->explanation->lacks_sha256 = !v->has_sha256;
     explain(s->req, "upstream", serve_member_name(s), EXPLAIN_PASSED,
             "the upstream has the file, and the policy allows it");
     chase_end(s);
@@ -433,7 +434,7 @@ static void headers_await(struct serve *s, struct flight_view *v)
     else if (!edition_is_surely_allowed(s, v))
         fetch_fail(s, outcome_of(ERR_FORBIDDEN, &young));
     else
-        serve_found(s);
+        serve_found(s, v);
 }
 
 static void serve_landed(struct serve *s)
@@ -507,6 +508,7 @@ enum progress serve_join(struct serve *s, const struct repo *repo)
                               .caller = auth_caller_id(s->req),
                               .refresh = serve_is_revalidating(s),
                               .peek = s->purpose != FLIGHT_FOR_BYTES,
+                              .trusts_index = s->peeks && s->req->explanation->trusts_index,
                               .sizes = s->purpose == FLIGHT_FOR_SIZE,
                               .background = notes->size_is_not_enough, /* The miss has been counted. */
                               .unreachable = serve_facts(s)->store_is_down,

@@ -67,7 +67,7 @@ LOGINS = {
     ),
 }
 # These describe the token and its downloads, or need a token for one build.
-OPEN_TO_ANY_TOKEN = ("auth_me_get", "explain_get", "hosting_uploads_get")
+OPEN_TO_ANY_TOKEN = ("auth_me_get", "explain_get", "locks_check_post", "hosting_uploads_get")
 
 
 @pytest.fixture(name="tokens", scope="module")

@@ -150,11 +150,11 @@ def test_options_filter_lists(cli):
     assert [hit["repo_name"] for hit in cli.json("search", "report", "--repo", "first")["items"]] == ["first"]
 
 
-def test_a_lock_file_gets_one_error(cli, tmp_path):
-    packages = {f"node_modules/p{n}": {"version": "1.0.0"} for n in range(20)}
-    (tmp_path / "package-lock.json").write_text(json.dumps({"packages": packages}, indent=2))
+def test_a_lock_file_without_a_reader_gets_one_error(cli, tmp_path):
+    packages = [{"name": f"acme/p{n}", "version": "1.0.0"} for n in range(20)]
+    (tmp_path / "composer.lock").write_text(json.dumps({"packages": packages}, indent=2))
     for options in ([], ["--format", "npm"]):
-        cli("affected", "--from", "package-lock.json", *options, code=USAGE)
+        cli("affected", "--from", "composer.lock", *options, code=USAGE)
         assert cli.err.count("\n") == 1 and "looks like a lock file" in cli.err
     (tmp_path / "requirements.lock").write_text("requests==2.0.0\n")
     cli("affected", "--from", "requirements.lock", "--format", "pypi")

@@ -145,6 +145,7 @@ def examples(cli, stub, tmp_path):
     (tmp_path / "MAL-1.json").write_text(json.dumps(ADVISORY))
     (tmp_path / "containers.txt").write_text("app:1\n")
     (tmp_path / "registry.yaml").write_text("roles: {}")
+    (tmp_path / "package-lock.json").write_text('{"lockfileVersion": 3, "packages": {}}')
     (tmp_path / "old-repository").mkdir()
     (tmp_path / "go.mod").write_text("module corp.example/lib\n")
     for row, words in commands(cli):
