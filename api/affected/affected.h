@@ -18,7 +18,10 @@ enum affected_list {
     LIST_CONTAINED,
     LIST_PULLS, /* downloads of what contains a version */
     LIST_UNKNOWN,
-    LIST_RUNNING, /* workloads that use what is stored or contains a version */
+    LIST_RUNNING,     /* workloads that use what is stored or contains a version */
+    LIST_CREDENTIALS, /* that have downloaded a version, and those that they have made */
+    LIST_PUBLISHED,   /* by these credentials */
+    LIST_CHANGES,     /* everything else that they have done */
     LISTS
 };
 
@@ -61,6 +64,7 @@ struct affected {
     enum err name_err;        /* the name looks wrong, so "nobody" would mislead */
     struct contents_search *contents;
     struct download_search *downloads;
+    struct spread *spread; /* NULL: the caller may not read the audit log */
     struct workload_search *workloads;
     struct workload_totals workload_totals;
     int64_t inventories;        /* of agents; 0: nobody knows what is running */

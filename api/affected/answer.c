@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "api/affected/affected.h"
+#include "api/affected/spread.h"
 #include "api/internal.h"
 #include "pantera/registry/offer.h"
 #include "pantera/registry/reach.h"
@@ -50,6 +51,7 @@ static void affected_find(struct search_job *j, struct meta_reader *r)
         f->are_contents_ready = contents_ready(r);
         affected_lists_make(f);
         affected_gaps_describe(f);
+        affected_spread_list(f);
         if (!f->totals[LIST_STORED] && !f->totals[LIST_DOWNLOADS] && !f->totals[LIST_CONTAINED] &&
             !f->totals[LIST_RUNNING])
             j->err = f->name_err;
@@ -74,6 +76,8 @@ static json_t *list_json(const struct affected *f, enum affected_list list)
 
     if ((has_downloads && !f->sees_downloads) || (list == LIST_RUNNING && !f->workloads))
         return json_null();
+    if (list >= LIST_CREDENTIALS && !f->spread)
+        return json_null();
     json_t *json = json_pack("{s:O, s:I, s:O*}", "items", f->items[list], "total",
                              (json_int_t)f->totals[list], "summary", f->summaries[list]);
     if (has_downloads) {
@@ -88,8 +92,8 @@ static json_t *list_json(const struct affected *f, enum affected_list list)
 
 static void affected_answer(struct search_job *j)
 {
-    static const char *const names[LISTS] = { "stored", "hosted",  "downloads", "contained",
-                                              "pulls",  "unknown", "running" };
+    static const char *const names[LISTS] = { "stored",  "hosted",  "downloads",   "contained", "pulls",
+                                              "unknown", "running", "credentials", "published", "changes" };
     const struct affected *f = j->arg;
     json_t *packages = json_array(), *package;
     json_t *advisory = f->problems ? NULL : json_array_get(f->advisories, 0);
@@ -213,6 +217,7 @@ static void affected_begin(struct http_request *req, json_t *questions, bool is_
         f->items[list] = json_in(a, json_array());
         f->users[list] = json_in(a, json_object());
     }
+    f->spread = spread_new(f, principal_of(req));
     if (!f->sees_all_repos)
         closed_groups_find(req, f);
     search_job_start(j, req, affected_find, affected_answer);

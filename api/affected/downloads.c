@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "api/affected/affected.h"
+#include "api/affected/spread.h"
 #include "api/internal.h"
 #include "pantera/base/cache.h"
 #include "pantera/base/json.h"
@@ -133,6 +134,8 @@ static void on_download(const struct download_record *d, void *version_label, vo
     for (unsigned i = 0; i < label->platform_count; i++)
         if (download_search_has(f->downloads, label->platform_ids[i]))
             return;
+    if (f->spread && label->list == LIST_DOWNLOADS)
+        spread_download_add(f->spread, d);
     if (user_of(d))
         json_object_set_new(f->users[label->list], d->user, json_null());
     if (affected_item_count(f, label->list))

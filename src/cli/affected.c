@@ -5,10 +5,11 @@
  * The response has one list for each of these questions (`lists`), and all lists share the same page number.
  * affected_fetch joins the pages. For a long list, the server can send a *summary* by account, which is then
  * shown instead of the items. answer_print prints the verdict, and then each list as a table. */
+#include "src/cli/affected.h"
+
 #include <string.h>
 
 #include "pantera/base/json.h"
-#include "src/cli/list/list.h"
 
 enum { LARGEST_PAGE = 5000, UNKNOWN_SHOWN = 10, DETAILS_SHOWN = 20 };
 
@@ -41,8 +42,8 @@ static json_t *rows_of(const json_t *answer, const char *list)
     return summary ? json_object_get(summary, "items") : items_of(answer, list);
 }
 
-static const char *const lists[] = { "stored", "hosted",  "downloads", "contained",
-                                     "pulls",  "running", "unknown",   NULL };
+static const char *const lists[] = { "stored",      "hosted",    "downloads", "contained", "pulls", "running",
+                                     "credentials", "published", "changes",   "unknown",   NULL };
 
 /* Each page repeats the search, and a table shows only the first unknown images. */
 static bool needs_next_page(const struct cli *cli, const json_t *answer, const json_t *last_page)
@@ -87,9 +88,6 @@ static json_t *affected_fetch(struct cli *cli, const char *route, json_t *body, 
 /* Asks about all packages of --from, and prints the lines that the server does not understand. */
 static json_t *list_fetch(struct cli *cli, struct package_list *list, int *ret_exit)
 {
-    *ret_exit = package_list_read(cli, LISTS_AND_LOCK_FILES, list);
-    if (*ret_exit != CLI_OK)
-        return NULL;
     json_t *questions = json_array(), *problem;
     for (const struct list_entry *e = list->entries; e < list->entries + list->count; e++)
         json_array_append_new(questions, json_pack("{s:s, s:s*}", "q", e->package, "versions", e->versions));
@@ -108,6 +106,14 @@ static json_t *list_fetch(struct cli *cli, struct package_list *list, int *ret_e
                              json_get_text(problem, "message"));
     }
     return answer;
+}
+
+json_t *affected_ask(struct cli *cli, const char *word, struct package_list *list, int *ret_exit)
+{
+    if (!word)
+        return list_fetch(cli, list, ret_exit);
+    return affected_fetch(cli, arena_printf(&cli->arena, "/affected?q=%s", cli_escape(cli, word)), NULL,
+                          ret_exit);
 }
 
 static void list_print(const json_t *answer, const char *list, const char *title, const char *const columns[])
@@ -265,6 +271,7 @@ static void answer_print(struct cli *cli, const json_t *answer)
     if (json_array_size(items_of(answer, "hosted")))
         list_print(answer, "hosted", "Hosted packages with the same name", columns);
     downloads_print(cli, answer);
+    spread_print(cli, answer);
     contained_print(cli, answer);
     if (!cli_option(cli, "from"))
         unknown_print(cli, answer);
@@ -290,17 +297,14 @@ static const char *access_gap(const json_t *answer)
 
 int cli_affected(struct cli *cli, int argc, char **argv)
 {
-    int code = CLI_FAILED;
     struct package_list list = { 0 };
-    json_t *answer;
 
     if (!package_list_options_fit(cli, argc))
         return CLI_USAGE;
-    if (argc)
-        answer = affected_fetch(cli, arena_printf(&cli->arena, "/affected?q=%s", cli_escape(cli, argv[0])),
-                                NULL, &code);
-    else
-        answer = list_fetch(cli, &list, &code);
+    int code = argc ? CLI_OK : package_list_read(cli, LISTS_AND_LOCK_FILES, &list);
+    if (code != CLI_OK)
+        return code;
+    json_t *answer = affected_ask(cli, argc ? argv[0] : NULL, &list, &code);
     if (!answer)
         return code;
     if (cli->json)

@@ -81,6 +81,15 @@ def _(s):
     s.expect(404, "POST", "/locks/allow", lock | {"repositories": ["missing"]})
 
 
+@case("POST /affected/contain", "200; 400")
+def _(s):
+    body = {"reason": "worm", "credentials": [{"kind": "account", "name": s.name("nobody")}],
+            "releases": [{"repository": s.name("nowhere"), "package": "a", "version": "1.0.0"}]}
+    answer = s.expect(200, "POST", "/affected/contain", body).json()
+    assert [item["outcome"] for item in answer["credentials"] + answer["releases"]] == ["unchanged", "failed"]
+    s.expect(400, "POST", "/affected/contain", {})
+
+
 @case("POST /affected", "200; 400")
 def _(s):
     questions = [{"q": "npm:never", "versions": "^1"}, {"q": "npm:a@what?"}, {"q": imported(s)}]

@@ -552,6 +552,7 @@ EXAMPLES = {
     "locks_check_post": lambda s: Example(s.locked),
     "locks_allow_post": lambda s: Example(s.locked | REASON),
     "affected_post": lambda s: Example({"questions": [{"q": "npm:a"}]}),
+    "affected_contain": lambda s: Example({"credentials": [{"kind": "account", "name": s.new}], **REASON}),
     "scans_put": lambda s: Example({"bomFormat": "CycloneDX"}),
     "exceptions_post": lambda s: Example({"kind": "package", "subject": s.new, **REASON}),
     "blocks_post": lambda s: Example({"format": "npm", "package": s.new, **REASON}),

@@ -13,6 +13,7 @@ import {shortName} from '../package/image.js';
 import {gapList} from '../policy/findings.js';
 
 import {exportCsv} from './csv.js';
+import {spreadCards} from './spread.js';
 
 /** @typedef {import('../../ui/table.js').Column} Column */
 
@@ -147,6 +148,7 @@ async function answerCards(answer, path, reader) {
         rows(answer.packages.map(subjectRow), '')),
     answer.running && listCard('running', answer.running, WORKLOAD_COLUMNS, t('affected.running.why')),
     downloadsCard(answer.downloads),
+    spreadCards(answer, path, reader, listCard),
     listCard(
         'contained', answer.contained, [...place, column('relation', relationCell)],
         t('affected.contained.why')),

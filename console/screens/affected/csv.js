@@ -6,7 +6,8 @@ import {h} from '../../dom.js';
 const COLUMNS =
     ('kind repository package version tags user erased token_id token_label job address ' +
      'first last count dependency dependency_versions node reason digest platform platforms deleted ' +
-     'cluster namespace workload_kind workload image running')
+     'cluster namespace workload_kind workload image running ' +
+     'credential_kind name state certainty blocked action resource time')
         .split(' ');
 const LARGEST_PAGE = 5000;
 const SAVE_MS = 60000;
@@ -51,6 +52,10 @@ export async function exportCsv(path) {
     }
     for (const item of answer.running?.items ?? [])
       lines.push(line('in_use', {...item, workload_kind: item.kind}));
+    for (const list of ['credentials', 'published', 'changes']) {
+      for (const item of answer[list]?.items ?? [])
+        lines.push(line(list, {...item.by, ...item, credential_kind: (item.by ?? item).kind}));
+    }
     hasMore = answer.hasMore;
   }
   const href = URL.createObjectURL(new Blob(lines, {type: 'text/csv'}));

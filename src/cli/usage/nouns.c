@@ -38,6 +38,7 @@ static const struct noun_row {
     NOUN("lock", "Check lock files against the policy, and allow what they need"),
     NOUN("exception", "List and remove the exceptions to the policy"),
     NOUN("affected", "Find out who downloaded a version, and what contains it"),
+    NOUN("contain", "Stop a worm: revoke infected credentials, and block their releases"),
     NOUN("scan", "Scan container images with syft, Trivy or Grype"),
     NOUN("agent", "Track which images run on your clusters and hosts"),
 

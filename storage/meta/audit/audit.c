@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "pantera/meta/audit/trail.h"
 #include "pantera/meta/repositories/repository.h"
 #include "storage/meta/audit/audit_change.h"
 #include "storage/meta/sql.h"
@@ -174,6 +175,14 @@ static int64_t seq_at(struct meta_reader *r, int64_t first, int64_t last, int64_
             high = middle;
     }
     return low;
+}
+
+int64_t audit_seq_at(struct meta_reader *r, int64_t time_ms)
+{
+    int64_t first, last;
+
+    bounds(r, &first, &last);
+    return seq_at(r, first, last, time_ms);
 }
 
 static void search_begin(struct meta_reader *r, struct arena *a, struct audit_search *s)

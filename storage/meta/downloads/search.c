@@ -185,6 +185,14 @@ void download_search_run(struct download_search *s,
 
 /* --- by token --- */
 
+bool downloader_has_other_address(struct meta_reader *r, const char *user, const char *token_id,
+                                  const char *address)
+{
+    return sql_exists(
+        r, "SELECT 1 FROM downloader WHERE user = ? AND token = ifnull(?, '') AND address NOT IN ('', ?)",
+        user, token_id, address);
+}
+
 struct token_row {
     struct version_use use;
     int64_t downloader_id;

@@ -33,6 +33,7 @@ ELSEWHERE = {**{f"{noun} show": "test_cli_verbs.py" for noun in SHOWN}, "convert
              "version": "test_cli_usage.py", "config": "test_config_in_git.py",
              "scan": "test_scan_command.py", "go": "test_format_go_pack.py",
              "setup": "test_setup.py", "explain": "test_setup.py", "affected": "test_affected.py",
+             "contain": "test_worms.py",
              "advisory": "test_advisories.py", "cooldown fixes": "test_fix_drill.py",
              "allow": "test_cli_allow.py", "exception": "test_cli_allow.py", "lock": "test_lock_check.py",
              "audit": "test_audit.py", "import": "test_import.py", "backup": "test_backup.py",

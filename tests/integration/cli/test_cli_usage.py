@@ -51,6 +51,8 @@ class Stub(http.server.BaseHTTPRequestHandler):
             value |= {"items": SCHEDULED_JOBS}
         if self.path.endswith("/backups/continuous"):
             value |= {"full_backups": {"state": "good", "message": "good"}}
+        if self.path.startswith("/api/v1/affected?"):
+            value |= {"credentials": {"items": []}, "changes": {"items": []}, "unchecked": []}
         if self.path.endswith("/setup"):
             value["clients"].append({"name": "yarn", "configure": [{"locks": ["yarn.lock"]}]})
         if self.path.endswith("/repositories/libs"):

@@ -29,6 +29,11 @@ void download_search_run(struct download_search *s,
 /* Tells `each` whether the current downloader has also fetched another version of the search. */
 bool download_search_has(const struct download_search *s, int64_t version_id);
 
+/* True if the history has this credential with an address other than `address`. `token_id` NULL: the user's
+ * password and sessions. */
+bool downloader_has_other_address(struct meta_reader *r, const char *user, const char *token_id,
+                                  const char *address);
+
 struct token_download {
     const char *repository; /* NULL if it has been deleted */
     const char *format, *name, *version;

@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the credentials that have downloaded a malicious version did next. The terms:
+ *
+ *   suspect    a credential that has downloaded the version, or that another suspect has made
+ *   exposure   the moment at which it did so, or was made
+ *   deed       something that a suspect did after its exposure, according to the audit log
+ *   certain    We know that the infected machine did it. Otherwise, it only possibly did.
+ *
+ * Everything belongs to the arena of the request's search job. */
+#ifndef API_AFFECTED_SPREAD_H
+#define API_AFFECTED_SPREAD_H
+
+#include "api/affected/affected.h"
+#include "pantera/meta/audit/trail.h"
+#include "pantera/meta/repositories/repository.h"
+
+struct principal;
+
+/* The download history does not tell a password from a session, so an account stands for both. */
+enum suspect_kind { SUSPECT_TOKEN, SUSPECT_ACCOUNT, SUSPECT_TRUST_RULE };
+enum exposure_reason { EXPOSED_DOWNLOADED, EXPOSED_CREATED, EXPOSED_CHANGED, EXPOSED_SAME_RUN };
+
+struct credential_name {
+    enum suspect_kind kind;
+    const char *name;     /* of the token's owner, the account or the trust rule */
+    const char *token_id; /* or NULL */
+};
+
+struct suspect {
+    struct credential_name id;
+    const char *label; /* of a token, or NULL */
+    json_t *job;       /* the origin of a CI job's token, or NULL */
+
+    enum exposure_reason reason;
+    const struct suspect *source; /* NULL if it has downloaded the version itself */
+    int64_t made_ms;              /* by the source */
+    int64_t first_ms, last_ms;    /* its exposures */
+    int64_t certain_ms;           /* The times of downloads are rounded, so earlier deeds may be innocent. */
+    int64_t reset_ms;             /* From then on, an account or a trust rule is clean again; 0: never. */
+
+    const char *address; /* the first that we have seen, or NULL */
+    bool is_shared;      /* other machines may have used it too */
+    bool is_followed, has_deeds;
+};
+
+enum deed_kind { DEED_RELEASE, DEED_TAG, DEED_OTHER };
+
+struct deed {
+    enum deed_kind kind;
+    const struct suspect *by;
+    int64_t seq, time_ms;
+    const char *action, *resource;
+    const char *repository; /* its present name; NULL: it is deleted, or the deed is in no repository */
+    const char *package, *version, *tag;
+    const char *release_key; /* the same for all deeds about one release; NULL for DEED_OTHER */
+};
+
+struct spread {
+    struct affected *affected;
+    struct arena *arena;
+    const char *caller, *caller_token_id;
+
+    struct suspect **suspects;
+    unsigned suspect_count;
+    json_t *suspect_index; /* key → position in `suspects` */
+    json_t *runs;          /* a CI run → position of a suspect that is one of its jobs */
+    struct deed *deeds;
+    unsigned deed_count;
+    json_t *deed_keys;
+
+    int64_t budget;                        /* the rows of the audit log that may still be read */
+    int64_t first_ms;                      /* the earliest download by a suspect */
+    int64_t anonymous, erased, unfollowed; /* downloads */
+    bool is_cut;
+};
+
+/* spread.c. NULL: the caller may not see all of this. */
+struct spread *spread_new(struct affected *f, const struct principal *caller);
+void spread_download_add(struct spread *s, const struct download_record *d);
+/* Finds all deeds, and the suspects that they have made. */
+void spread_follow(struct spread *s);
+bool suspect_is_certain(const struct suspect *suspect);
+bool deed_is_certain(const struct suspect *by, int64_t time_ms);
+
+/* spread_lists.c: the last step on the pool. It fills three lists, and adds to f->unchecked. */
+void affected_spread_list(struct affected *f);
+
+/* credential_state.c */
+#define STATE_ACTIVE "active"
+const char *suspect_kind_name(enum suspect_kind kind);
+/* STATE_ACTIVE, or why the credential no longer works. */
+const char *credential_state(struct meta_reader *r, struct arena *a, struct credential_name id);
+/* True if revoking the credential would sign the caller out. */
+bool credential_is_own(struct credential_name id, const char *caller, const char *caller_token_id);
+
+/* release_block.c. `version` is NULL for a generic file. */
+struct hosted_release {
+    const struct repository_row *repo;
+    const char *package, *version;
+};
+/* The id of a block that stops the release, or 0. */
+int64_t release_block_find(struct meta_reader *r, struct arena *a, struct hosted_release release);
+/* Makes the arguments of block.add for the release, in `a`. They have a reason only if an earlier block has
+ * one that must stay. BAD_REQUEST: no block can name just this release. */
+enum err release_block_make(struct meta_reader *r, struct arena *a, struct hosted_release release,
+                            json_t **ret_args, struct why *why);
+
+#endif

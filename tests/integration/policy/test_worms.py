@@ -1,0 +1,408 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`affected` follows the credentials that downloaded a worm, and `contain` stops them."""
+
+import json
+import os
+import pathlib
+import pty
+import re
+import shlex
+import subprocess
+import time
+
+import pytest
+
+from browser import use
+from command_line import FAILED, USAGE, Cli, admin_cli
+from download_record import BEHIND_INGRESS, SEES_DOWNLOADS, affected, downloads
+from drivers import Docker, Maven
+from job_issuer import GRANT, job_token, key_set, trust_rule
+from npm_clients import Home
+from npm_kit import api_token, publish, put_npm, put_proxy
+from oci import make_repo
+from pantera import PASSWORD, ROOT, Client, wait_until
+from replicas import change_replica
+
+WORM, WORM_FILE = "npm:color-kit@2.0.1", "color-kit/-/color-kit-2.0.1.tgz"
+CONTAIN = ("contain", WORM, "--reason", "worm", "--yes")
+ISSUER = "https://ci.example"
+PUBLISHER = {"adapter_basic_permissions": {"*": ["read", "write"]}}
+
+
+def prepared(node):
+    """Returns the administrator of a node on which `public` has the worm, and `npm` is for our packages."""
+    admin = node.admin()
+    put_npm(admin, "public")
+    put_npm(admin)
+    assert publish(admin, "color-kit", "2.0.1", repo="public").status < 300
+    admin.put_role("publisher", PUBLISHER)
+    return admin
+
+
+@pytest.fixture
+def admin(make_node):
+    return prepared(make_node(BEHIND_INGRESS))
+
+
+def open_to_everyone(admin):
+    admin.put_role("anonymous", {"adapter_basic_permissions": {"public": ["read"]}})
+    admin.must("POST", "/roles/anonymous/enable")
+
+
+def infect(admin, client, headers=None):
+    known = affected(admin, WORM)["downloads"]["total"]
+    assert client.repo("GET", f"/public/{WORM_FILE}", None, headers).status == 200
+    downloads(admin, WORM, known + 1)
+    return client
+
+
+def token_client(admin, label):
+    return Client(admin.node, token=api_token(admin, label))
+
+
+def release(client, name, version="1.0.1", repo="npm"):
+    assert publish(client, name, version, repo=repo).status < 300
+
+
+def status_of(admin, name, version="1.0.1", repo="npm"):
+    return admin.repo("GET", f"/{repo}/{name}/-/{name}-{version}.tgz").status
+
+
+def listed(admin, name, *fields):
+    return sorted(tuple(item.get(field) for field in fields) for item in affected(admin, WORM)[name]["items"])
+
+
+def gaps(client):
+    return {gap["kind"] for gap in affected(client, WORM)["unchecked"]} - {"period"}
+
+
+def run(cli, *words):
+    """For a command that prints its work and still fails."""
+    process = cli.start(*words)
+    out, err = process.communicate(timeout=60)
+    return process.returncode, out, err
+
+
+def job(node, **claims):
+    exchanged = Client(node).must(
+        "POST", "/auth/token/exchange", GRANT | {"subject_token": job_token(ISSUER, **claims)}
+    )
+    return Client(node, token=exchanged["access_token"])
+
+
+def put_rule(admin, name, **more):
+    rule = trust_rule(ISSUER, "ci", {"public": ["read"], "npm": ["read", "write"]}, keys=key_set(), **more)
+    admin.must("PUT", f"/trust-rules/{name}", rule)
+
+
+def test_the_drill_takes_the_three_commands_of_the_manual(make_cluster, make_node, tmp_path):
+    page = pathlib.Path(ROOT, "docs/guide/incidents.md").read_text(encoding="utf-8")
+    commands = re.findall(
+        r"^pantera (.*)", page.split("## Containing a worm")[1].split("\n## ")[0], re.MULTILINE
+    )
+    block, ask, contain = (shlex.split(command) for command in commands)
+    outside, nodes = prepared(make_node()), make_cluster().nodes
+    open_to_everyone(outside)
+    admin = nodes[0].admin()
+    put_npm(admin)
+    put_proxy(admin, "mirror", f"http://127.0.0.1:{outside.node.port}/public")
+    group = {"type": "npm-group", "members": ["npm", "mirror"], "upload_to": "npm"}
+    admin.must("PUT", "/repositories/all", {"repo": group})
+    admin.put_role("publisher", PUBLISHER)
+    homes = {}
+    for name, node in ("web", nodes[0]), ("api", nodes[1]):
+        admin.must("PUT", f"/service-accounts/{name}", {"roles": ["publisher"]})
+        token = admin.must("POST", f"/service-accounts/{name}/tokens", {"label": "build"})["token"]
+        homes[name] = Home(tmp_path / name, f"http://127.0.0.1:{node.port}/all", token)
+    web, api = homes.values()
+
+    web.npm("publish", cwd=web.package("ui", "1.0.0"))
+    web.npm("install", cwd=web.project(dependencies={"color-kit": "^2.0.0"}))
+    web.npm("publish", cwd=web.package("ui", "1.0.1"))
+    api.npm("publish", cwd=api.package("client", "3.0.0"))
+    downloads(admin, WORM, 1)
+
+    cli = Cli(tmp_path / "on-call", f"http://127.0.0.1:{nodes[2].api_port}").login()
+    cli(*block)
+    shown = cli(*ask)
+    assert re.search(r"Published afterwards: 1\n.*\nnpm +ui +1\.0\.1 +latest +token 'build' of web", shown), (
+        shown
+    )
+    code, screen = cli.at_terminal(*contain, typed="yes\n")
+    assert code == 0 and "revoked: token 'build' of web" in screen and "blocked: ui 1.0.1 in npm" in screen
+
+    assert "401" in web.npm("publish", cwd=web.package("ui", "1.0.2"), ok=False).said
+    project = api.project(dependencies={"ui": "^1.0.0", "client": "*"})
+    api.npm("install", cwd=project)
+    assert (api.has(project, "ui"), api.has(project, "client")) == ("1.0.0", "3.0.0")
+    assert [status_of(node.admin(), "ui", repo="all") for node in nodes] == [403] * 3
+    assert cli.json("affected", "campaign:inc-4711")["stored"]["items"][0]["version"] == "1.0.1"
+
+
+def test_nothing_changes_without_a_confirmation_or_a_second_time(admin):
+    cli, client = admin_cli(admin.node), infect(admin, token_client(admin, "ci"))
+    release(client, "ui")
+
+    def changes():
+        return [
+            admin.must("GET", f"/audit?action={action}")["total"] for action in ("token.revoke", "block.add")
+        ]
+
+    cli(*CONTAIN[:-1], code=USAGE)
+    assert "--yes" in cli.err
+    cli("contain", WORM, "--yes", code=USAGE)
+    assert run(cli, *CONTAIN, "--campaign", "?" * 150)[0] == FAILED
+    assert run(cli, "contain", WORM, "--reason", "two\nlines", "--yes")[0] == FAILED
+    assert cli.at_terminal(*CONTAIN[:-1], typed="no\n")[0] == FAILED
+    assert "Releases to block: 1" in cli("contain", WORM, "--dry-run")
+    assert changes() == [0, 0]
+
+    done = json.loads(cli("contain", "--from", "-", *CONTAIN[2:], "--json", stdin=WORM + "\n"))
+    assert [item["outcome"] for item in done["credentials"] + done["releases"]] == ["revoked", "blocked"]
+    assert "There is nothing to revoke or block." in cli(*CONTAIN)
+    names = {
+        "credentials": [{key: done["credentials"][0][key] for key in ("kind", "name", "token_id")}],
+        "releases": [{"repository": "npm", "package": "ui", "version": "1.0.1"}],
+    }
+    again = admin.must("POST", "/affected/contain", {"reason": "again", **names})
+    assert {item["outcome"] for item in again["credentials"] + again["releases"]} == {"unchanged"}
+    assert changes() == [1, 1]
+
+
+def test_a_release_that_appears_during_the_question_is_blocked_too(admin):
+    cli, client = admin_cli(admin.node), infect(admin, token_client(admin, "ci"))
+    screen, terminal = pty.openpty()
+    with subprocess.Popen(
+        [cli.program, *CONTAIN[:-1]],
+        env=cli.environment({}),
+        stdin=terminal,
+        stdout=terminal,
+        stderr=terminal,
+    ) as process:
+        os.close(terminal)
+        shown = b""
+        while b"to continue" not in shown:
+            shown += os.read(screen, 65536)
+        release(client, "late")
+        os.write(screen, b"yes\nyes\n")
+        assert process.wait(60) == 0
+    os.close(screen)
+    assert status_of(admin, "late") == 403
+
+
+def test_a_shared_token_gives_only_possibly(admin):
+    cli, shared = admin_cli(admin.node), token_client(admin, "shared")
+    release(shared, "before")
+    infect(admin, shared, {"X-Forwarded-For": "192.0.2.7"})
+    release(shared, "maybe")
+    release(infect(admin, token_client(admin, "single")), "surely")
+    assert listed(admin, "published", "package", "certainty") == [
+        ("maybe", "possibly"),
+        ("surely", "certainly"),
+    ]
+
+    assert "only possibly exposed: 1" in cli(*CONTAIN, "--only-certain")
+    assert listed(admin, "credentials", "state") == [("revoked",)] * 2
+    assert [status_of(admin, name) for name in ("before", "maybe", "surely")] == [200, 200, 403]
+    cli(*CONTAIN)
+    assert [status_of(admin, name) for name in ("before", "maybe")] == [200, 403]
+    admin.must("PUT", "/settings/downloads", {"addresses": False})
+    assert listed(admin, "published", "certainty") == [("possibly",)] * 2
+
+
+def test_a_password_stands_for_the_account_until_somebody_else_resets_it(admin):
+    node, cli = admin.node, admin_cli(admin.node)
+    admin.put_user("ann", roles=["publisher"])
+    session = Client(node).login("ann", PASSWORD)
+    older = token_client(session, "older")
+    by_password = infect(admin, Client(node, "ann", PASSWORD))
+    for client, name in (by_password, "a"), (session, "b"), (token_client(session, "new"), "c"), (older, "d"):
+        release(client, name)
+    assert listed(admin, "published", "package") == [("a",), ("b",), ("c",)]
+    assert listed(admin, "credentials", "kind", "reason") == [("account", "downloaded"), ("token", "created")]
+
+    assert "disabled: account ann" in cli(*CONTAIN)
+    assert {publish(client, "e", "1.0.0").status for client in (by_password, session, older)} == {401}
+    cli("user", "passwd", "ann", "--pass-stdin", stdin=PASSWORD + "-new\n")
+    cli("user", "enable", "ann")
+    release(Client(node, "ann", PASSWORD + "-new"), "a", "1.0.2")
+    assert "There is nothing to revoke or block." in cli(*CONTAIN)
+    assert ("account", "reset") in listed(admin, "credentials", "kind", "state")
+
+
+def test_credentials_that_a_stolen_administrator_made_are_followed(admin):
+    node = admin.node
+    admin.put_role("boss", {"all_permission": {}})
+    admin.put_user("eve", roles=["boss"])
+    admin.put_user("bob", roles=["publisher"])
+    admin.must("PUT", "/service-accounts/ci", {"roles": ["publisher"]})
+    eve = infect(admin, Client(node).login("eve", PASSWORD))
+    eve.put_role("wide", PUBLISHER)
+    eve.put_user("mallory", roles=["wide"])
+    release(token_client(Client(node).login("mallory", PASSWORD), "grandchild"), "a")
+    put_rule(eve, "back-door")
+    release(job(node), "b")
+    Cli(f"{node.dir}/eve", admin_cli(node).url).login("eve")(
+        "user", "passwd", "bob", "--pass-stdin", stdin="stolen-" + PASSWORD + "\n"
+    )
+    release(Client(node, "bob", "stolen-" + PASSWORD), "c")
+
+    assert listed(admin, "published", "package", "certainty") == [(name, "certainly") for name in "abc"]
+    changes = listed(admin, "changes", "action", "resource")
+    assert {("role.put", "wide"), ("user.put", "mallory"), ("trust.put", "back-door")} <= set(changes)
+    assert "role.put" in admin_cli(node)(*CONTAIN)
+    assert listed(admin, "credentials", "kind", "name", "state") == [
+        ("account", "bob", "disabled"),
+        ("account", "eve", "disabled"),
+        ("account", "mallory", "disabled"),
+        ("token", "ci", "revoked"),
+        ("token", "mallory", "revoked"),
+        ("trust_rule", "back-door", "deleted"),
+    ]
+
+
+def test_only_the_infected_run_of_a_trust_rule_is_contained(admin):
+    node = admin.node
+    admin.must("PUT", "/service-accounts/ci", {"roles": ["publisher"]})
+    put_rule(admin, "builds")
+    same_run, other_run = job(node, run_id="1"), job(node, run_id="2")
+    release(infect(admin, job(node, run_id="1")), "a")
+    release(same_run, "b")
+    release(other_run, "c")
+    assert listed(admin, "published", "package", "certainty") == [("a", "certainly"), ("b", "possibly")]
+    admin_cli(node)(*CONTAIN)
+    assert publish(same_run, "b", "1.0.2").status == 401
+    release(other_run, "c", "1.0.2")
+    release(job(node, run_id="3"), "d")
+
+
+def test_the_operator_is_never_signed_out(admin):
+    cli = admin_cli(admin.node)
+    token = api_token(admin, "own")
+    release(infect(admin, admin), "a")
+    code, out, err = run(cli, *CONTAIN)
+    assert code == FAILED and "blocked: a 1.0.1" in out and "pantera user passwd admin" in err
+
+    infect(admin, Client(admin.node, token=token))
+    cli.variables["PANTERA_TOKEN"] = token
+    code, _, err = run(cli, *CONTAIN)
+    assert code == FAILED and "pantera token revoke" in err
+    assert listed(admin, "credentials", "state") == [("active",)] * 2
+
+    cli.variables.clear()
+    cli("user", "passwd", "admin", "--pass-stdin", stdin=f"{PASSWORD}\n{PASSWORD}-new\n")
+    assert "There is nothing" in cli.login(password=PASSWORD + "-new")(*CONTAIN)
+
+
+def test_each_part_needs_its_permission(admin):
+    node = admin.node
+    release(infect(admin, token_client(admin, "ci")), "ui")
+    everywhere = {"adapter_basic_permissions": {"*": ["read"]}}
+    audit, blocks = {"api_admin_permissions": ["admin"]}, {"api_cooldown_permissions": ["read", "write"]}
+    token_id = affected(admin, WORM)["credentials"]["items"][0]["token_id"]
+    revoke = {"reason": "x", "credentials": [{"kind": "token", "name": "admin", "token_id": token_id}]}
+    block = {"reason": "x", "releases": [{"repository": "npm", "package": "ui", "version": "1.0.1"}]}
+    for name, permissions in {
+        "no-audit": SEES_DOWNLOADS | everywhere | blocks,
+        "no-downloads": audit | everywhere,
+        "one-repository": audit
+        | SEES_DOWNLOADS
+        | blocks
+        | {"adapter_basic_permissions": {"public": ["read"]}},
+    }.items():
+        admin.put_role(name, permissions)
+        admin.put_user(name, roles=[name])
+        client = Client(node).login(name, PASSWORD)
+        answer = affected(client, WORM)
+        assert [answer[part] for part in ("credentials", "published", "changes")] == [None] * 3
+        assert gaps(client) & {"audit", "downloads"}
+        Cli(f"{node.dir}/{name}", admin_cli(node).url).login(name)(*CONTAIN, code=FAILED)
+        assert client.api("POST", "/affected/contain", block).status == 403
+        client.api("POST", "/affected/contain", revoke)
+    assert listed(admin, "credentials", "state") == [("active",)] and status_of(admin, "ui") == 200
+
+
+def test_the_answer_says_what_it_could_not_follow(admin):
+    node = admin.node
+    infect(admin, token_client(admin, "ci"))
+    assert not gaps(admin) & {"credentials", "audit"}
+    open_to_everyone(admin)
+    infect(admin, Client(node))
+    assert "credentials" in gaps(admin)
+    node.stop()
+    change_replica(node, f"INSERT INTO audit_anchor VALUES (1, 0, {int(time.time() * 1000)}, zeroblob(32))")
+    assert "have expired" in admin_cli(node.start())("contain", WORM, "--dry-run")
+
+
+def test_older_audit_entries_are_not_read(admin):
+    """A query stops after 200,000 rows, so it would report a gap if it read these."""
+    node, client = admin.node, token_client(admin, "ci")
+    release(infect(admin, client), "ui")
+    token_id = affected(admin, WORM)["credentials"]["items"][0]["token_id"]
+    now_ms = int(time.time() * 1000)
+    node.stop()
+    change_replica(
+        node,
+        "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 201000) "
+        f"INSERT INTO audit SELECT -i, {now_ms - 3600_000}, 'admin', '', '', 'login', '', '', "
+        "NULL, NULL, x'', x'' FROM n",
+    )
+    change_replica(node, f"INSERT INTO audit_token SELECT seq, '{token_id}' FROM audit WHERE seq < 0")
+    admin = node.start().admin()
+    assert "spread" not in gaps(admin) and listed(admin, "published", "package") == [("ui",)]
+    node.stop()
+    change_replica(node, f"UPDATE audit SET time_ms = {now_ms} WHERE seq < 0")
+    assert "spread" in gaps(node.start().admin())
+    assert run(admin_cli(node), *CONTAIN)[0] == FAILED
+
+
+def test_a_block_follows_the_release_and_spares_the_public_package(admin):
+    cli, client = admin_cli(admin.node), infect(admin, token_client(admin, "ci"))
+    put_proxy(admin, "mirror", f"http://127.0.0.1:{admin.node.port}/public")
+    put_npm(admin, "staging")
+    put_npm(admin, "second")
+    for name, repo in ("moved", "staging"), ("twice", "npm"), ("twice", "second"), ("known", "npm"):
+        release(client, name, repo=repo)
+    cli("package", "promote", "staging", "moved", "1.0.1", "npm")
+    cli("repo", "rename", "second", "renamed")
+    cli("block", "add", "npm:known@1.0.1", "--reason", "earlier", "--exempt", "npm")
+    cli(*CONTAIN)
+    assert {status_of(admin, name) for name in ("moved", "twice", "known")} == {403}
+    assert status_of(admin, "twice", repo="renamed") == 403
+    blocks = {b["package"]: (b["reason"], b["exempt"]) for b in admin.must("GET", "/blocks")["items"]}
+    assert blocks == {"moved": ("worm", ["mirror"]), "twice": ("worm", ["mirror"]), "known": ("earlier", [])}
+
+
+def test_a_moved_tag_does_not_block_a_clean_image(admin):
+    kind = Docker()
+    make_repo(admin, "images")
+    assert kind.publish(admin, "images", "app", "1", "clean").status < 300
+    client = infect(admin, token_client(admin, "ci"))
+    clean = admin.repo("GET", "/v2/images/app/manifests/1")
+    media_type = {"Content-Type": clean.headers["Content-Type"]}
+    assert client.repo("PUT", "/v2/images/app/manifests/stable", clean.body, media_type).status == 201
+    assert kind.publish(client, "images", "app", "latest", "infected").status < 300
+    assert listed(admin, "published", "package", "tags") == [("app", ["latest"])]
+    assert listed(admin, "changes", "action") == [("tag.set",)]
+    admin_cli(admin.node)(*CONTAIN)
+    assert [kind.download(admin, "images", "app", tag).status for tag in ("1", "latest")] == [200, 403]
+    assert kind.publish(admin, "images", "app", "latest", "fixed").status < 300
+    assert kind.download(admin, "images", "app", "latest").status == 200
+
+
+def test_a_version_that_looks_like_a_range_blocks_no_others(admin):
+    kind = Maven()
+    admin.must("PUT", "/repositories/jars", {"repo": {"type": "maven", "storage": "default"}})
+    package = kind.packages[0]
+    assert kind.publish(admin, "jars", package, "1.5").status < 300
+    assert kind.publish(infect(admin, token_client(admin, "ci")), "jars", package, "1.x").status < 300
+    code, _, err = run(admin_cli(admin.node), *CONTAIN)
+    assert kind.download(admin, "jars", package, "1.5").status == 200
+    assert code == FAILED and "pantera package delete" in err
+
+
+@pytest.mark.long
+def test_the_console_contains_a_worm(admin, tmp_path):
+    release(infect(admin, token_client(admin, "ci")), "ui")
+    use("worm", [admin.node], tmp_path, question=WORM, release="ui 1.0.1")
+    wait_until("the block", lambda: status_of(admin, "ui") == 403)
