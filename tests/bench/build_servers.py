@@ -12,6 +12,7 @@ import subprocess
 import tempfile
 import time
 from pathlib import Path
+from typing import ClassVar
 
 import nexus
 from beside_nexus import DEFAULT_HEAP
@@ -122,9 +123,10 @@ class Server(contextlib.ExitStack):
 
 
 class Pantera(Server):
-    """A group of a hosted repository and a proxy with a cooldown. Clients send a token."""
+    """A group of a hosted repository and a proxy with the quick start's cooldown. Clients send a token."""
 
     name, storage = "pantera", "three nodes and an S3 bucket"
+    cooldown: ClassVar[dict[str, object]] = {"default": "1d"}
 
     @contextlib.contextmanager
     def empty_cache(self):
@@ -150,7 +152,7 @@ class Pantera(Server):
         remote = self.upstream.url + ("/simple/" if self.kind == "pypi" else "/")
         lifetime = {"ttl": f"{INDEX_TTL_MINUTES}m", "grace": f"{GRACE_MINUTES}m"}
         put_repo(node, "public", type=f"{self.kind}-proxy", remotes=[{"url": remote}],
-                 cooldown={"duration": "7d"}, cache={"metadata": lifetime})
+                 cooldown=self.cooldown, cache={"metadata": lifetime})
         admin, group = node.admin(), {"type": f"{self.kind}-group", "members": ["own", "public"]}
         admin.must("PUT", "/repositories/all", {"repo": group})
         self.token = bearer(admin).split()[-1]
@@ -173,6 +175,11 @@ class Pantera(Server):
 
     def url(self, node):
         return f"http://127.0.0.1:{self.followers[node].port}/all/"
+
+
+class PanteraWithoutCooldown(Pantera):
+    name = "pantera without cooldown"
+    cooldown: ClassVar[dict[str, object]] = {"enabled": False}
 
 
 class Nginx(Server):

@@ -18,7 +18,7 @@ import sys
 import time
 
 from build_projects import PROJECTS
-from build_servers import REGISTRIES, Nginx, Pantera, Server, new_folder
+from build_servers import REGISTRIES, Nginx, Pantera, PanteraWithoutCooldown, Server, new_folder
 from build_upstream import DELAY_SECONDS, Replay
 from load import RUNS, say, wanted
 
@@ -92,6 +92,8 @@ def measure(name, project):
             return server
 
         servers = [started(Pantera), started(Nginx)]
+        if "--without-cooldown" in sys.argv:
+            servers.append(started(PanteraWithoutCooldown))
         if project.kind in REGISTRIES and "--nginx-only" not in sys.argv:
             say(f"starting {REGISTRIES[project.kind].name}")
             servers.append(started(REGISTRIES[project.kind]))
