@@ -28,6 +28,23 @@ static bool is_irregular(unsigned char left, unsigned char right, bool has_lower
     return isupper(right) && has_lower_case;
 }
 
+/* Chance can keep a token's digits together, or leave them out. Long names have separators or capitals. */
+static bool is_one_long_word(struct segment s)
+{
+    enum { WITH_DIGITS_MIN = 16, LETTERS_MIN = 24 };
+    size_t digits = 0, lower = 0, upper = 0;
+
+    for (size_t i = 0; i < s.length; i++) {
+        digits += isdigit((unsigned char)s.text[i]) != 0;
+        lower += islower((unsigned char)s.text[i]) != 0;
+        upper += isupper((unsigned char)s.text[i]) != 0;
+    }
+    bool is_time = digits + strlen("TZ") == s.length && s.text[s.length - 1] == 'Z'; /* 20240101T000000Z */
+    if (digits + lower + upper < s.length || (lower && upper) || is_time)
+        return false;
+    return s.length >= (digits ? WITH_DIGITS_MIN : LETTERS_MIN);
+}
+
 /* Names such as "rhel-9-for-x86_64" and "openSUSE_Tumbleweed" stay below these limits. */
 static bool is_token(struct segment s)
 {
@@ -37,6 +54,8 @@ static bool is_token(struct segment s)
 
     if (s.length < LENGTH_MIN || strncmp(s.text, ALIAS_PREFIX, strlen(ALIAS_PREFIX)) == 0)
         return false;
+    if (is_one_long_word(s))
+        return true;
     for (size_t i = 0; i < s.length; i++)
         has_lower_case = has_lower_case || islower((unsigned char)s.text[i]);
     for (size_t i = 1; i < s.length; i++)
@@ -143,12 +162,28 @@ const char *url_tokens_hide(struct arena *a, const char *url, const char *remote
     return copy;
 }
 
+/* A stored index can have the alias of a token that has since been replaced. Where the link repeats the
+ * remote's URL up to that alias, the present token takes its place. */
+static const char *earlier_alias_replace(struct arena *a, const char *url, const char *remote_url,
+                                         struct segment token)
+{
+    size_t offset = (size_t)(token.text - remote_url);
+
+    if (strncmp(url, remote_url, offset) != 0 ||
+        strncmp(url + offset, ALIAS_PREFIX, strlen(ALIAS_PREFIX)) != 0)
+        return url;
+    return arena_printf(a, "%.*s%s", (int)(offset + token.length), remote_url,
+                        url + offset + strcspn(url + offset, "/?#"));
+}
+
 const char *url_tokens_restore(struct arena *a, const char *url, const char *remote_url)
 {
     if (!url_is_web(url))
         return url;
-    for (struct segment token = { 0 }; token_next(remote_url, &token);)
+    for (struct segment token = { 0 }; token_next(remote_url, &token);) {
         url = text_replace(a, url, alias_of(a, token, url_parts(a, url).host),
                            arena_strndup(a, token.text, token.length));
+        url = earlier_alias_replace(a, url, remote_url, token);
+    }
     return url;
 }

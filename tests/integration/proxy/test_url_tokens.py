@@ -3,7 +3,9 @@
 import gzip
 import hashlib
 import json
+import random
 import re
+import string
 from contextlib import closing
 from pathlib import Path
 
@@ -143,3 +145,23 @@ def test_an_export_has_references_only_for_urls_with_a_token(make_node, up):
     file.write_text(cli("config", "export"), encoding="utf-8")
     assert OTHER_TOKEN not in file.read_text(encoding="utf-8")
     cli(*diff)
+
+
+def test_random_tokens_are_recognised(make_node, up):
+    admin, rng = make_node().admin(), random.Random(1)
+    kinds = [(string.ascii_lowercase + string.digits, 20), (string.ascii_uppercase + "234567", 26),
+             ("0123456789abcdef", 16), (string.ascii_letters + string.digits, 20)]
+    tokens = ["".join(rng.choices(alphabet, k=length)) for alphabet, length in kinds for _ in range(20)]
+    for number, token in enumerate(tokens):
+        admin.must("PUT", f"/presets/p{number}", {"format": "file", "url": f"{up.url}/{token}/acme"})
+    exported = admin_cli(admin.node)("config", "export")
+    assert [token for token in tokens if token in exported] == []
+
+
+def test_a_stored_index_works_with_a_new_token(admin, up):
+    admin.must("PATCH", "/repositories/vendor", {"repo": {"cache": {"metadata": {"ttl": "1h"}}}})
+    up.files[f"{TOKEN}/lib"] = packument("lib", f"{up.url}/{TOKEN}/a.tgz")
+    admin.get("/vendor/lib")
+    up.files[f"{OTHER_TOKEN}/a.tgz"] = TARBALL
+    admin.must("PATCH", "/repositories/vendor", {"repo": {"remotes": [{"url": f"{up.url}/{OTHER_TOKEN}"}]}})
+    assert admin.get("/vendor/lib/-/lib-1.0.0.tgz").body == TARBALL
