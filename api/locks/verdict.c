@@ -54,6 +54,17 @@ static json_t *verdict_rejected(bool is_by_cooldown, const char *reason, int64_t
     return verdict;
 }
 
+static json_t *verdict_of_reason(struct arena *a, struct written asked, const char *reason, int64_t until_ms)
+{
+    bool is_code = strcmp(reason, "TOO_YOUNG") == 0 || strcmp(reason, "UNKNOWN_AGE") == 0 ||
+                   strcmp(reason, "FROZEN") == 0;
+    const char *text = is_code
+                           ? arena_printf(a, "%s %s" IS_BLOCKED " (%s)", asked.name, asked.versions, reason)
+                           : arena_printf(a, "%s %s" IS_BLOCKED ": %s", asked.name, asked.versions, reason);
+
+    return verdict_rejected(is_code, text, until_ms);
+}
+
 /* --- before the rehearsal --- */
 
 static bool has_host(struct arena *a, const char *url, const char *host)
@@ -75,6 +86,24 @@ static bool is_own_or_upstream(struct http_request *req, const struct repo *repo
            has_host(a, public_address(req, PUBLIC_THIS_PORT).url, host);
 }
 
+/* A block names a package wherever it comes from, and a client that switches to us gets it from a proxy. */
+static json_t *verdict_if_blocked(struct http_request *req, const struct repo *repo, const json_t *entry)
+{
+    enum { LONG_AGO_MS = 1 }; /* a release date that the cooldown allows */
+    struct registry *r = worker_of(req)->registry;
+    const struct written asked = { json_get_text(entry, "package"), json_get_text(entry, "version") };
+    struct cooldown_verdict verdict;
+
+    if (!may_repo(principal_of(req), repo->name, REPO_READ))
+        return NULL;
+    for (const struct repo **m = registry_members(r, &req->arena, repo, REPO_GROUP); *m; m++) {
+        cooldown_decide(r, &req->arena, *m, asked.name, asked.versions, LONG_AGO_MS, &verdict);
+        if (!verdict.allowed)
+            return verdict_of_reason(&req->arena, asked, verdict.reason, verdict.until_ms);
+    }
+    return NULL;
+}
+
 json_t *verdict_if_foreign(struct http_request *req, const struct repo *repo, const json_t *entry)
 {
     struct arena *a = &req->arena;
@@ -83,11 +112,13 @@ json_t *verdict_if_foreign(struct http_request *req, const struct repo *repo, co
     if (!repo)
         return verdict_unchecked(
             "format", arena_printf(a, "no %s repository was specified", json_get_text(entry, "format")));
-    if (host && !is_own_or_upstream(req, repo, text_lower(a, host)))
-        return verdict_unchecked(
-            "registry",
-            arena_printf(a, "it comes from %s, which is not an upstream of '%s'", host, repo->name));
-    return NULL;
+    if (!host || is_own_or_upstream(req, repo, text_lower(a, host)))
+        return NULL;
+    json_t *rejection = verdict_if_blocked(req, repo, entry);
+    if (rejection)
+        return rejection;
+    return verdict_unchecked(
+        "registry", arena_printf(a, "it comes from %s, which is not an upstream of '%s'", host, repo->name));
 }
 
 const char *verdict_target(struct arena *a, const struct repo *repo, const json_t *entry)
@@ -177,17 +208,6 @@ static struct cooldown_verdict held_files_verdict(struct http_request *req, cons
         }
     }
     return last;
-}
-
-static json_t *verdict_of_reason(struct arena *a, struct written asked, const char *reason, int64_t until_ms)
-{
-    bool is_code = strcmp(reason, "TOO_YOUNG") == 0 || strcmp(reason, "UNKNOWN_AGE") == 0 ||
-                   strcmp(reason, "FROZEN") == 0;
-    const char *text = is_code
-                           ? arena_printf(a, "%s %s" IS_BLOCKED " (%s)", asked.name, asked.versions, reason)
-                           : arena_printf(a, "%s %s" IS_BLOCKED ": %s", asked.name, asked.versions, reason);
-
-    return verdict_rejected(is_code, text, until_ms);
 }
 
 static json_t *verdict_of_index(struct http_request *req, const struct repo *repo, const json_t *entry,

@@ -28,7 +28,7 @@ enum err lock_cargo_read(struct lock_file *lock, const char *text, struct why *w
             strncmp(source, "sparse+", strlen("sparse+")) != 0)
             entry.source = lock_source_of(source);
         else if (strncmp(source, DEFAULT_REGISTRY, strlen(DEFAULT_REGISTRY)) != 0)
-            entry.registry = lock_registry_of(lock->arena, strchr(source, '+') + 1);
+            entry.registry = strchr(source, '+') + 1;
         lock_add(lock, entry);
         json_array_foreach (json_object_get(package, "dependencies"), k, dependency) {
             const char *written =

@@ -8,6 +8,8 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/typed.h"
+#include "pantera/base/url.h"
+#include "src/cli/import/import.h"
 #include "src/cli/lock/lock.h"
 #include "src/cli/setup/sources.h"
 
@@ -15,7 +17,24 @@ enum { REQUEST_VERSIONS = 1000 };
 
 /* --- reading --- */
 
-static json_t *question_new(const struct lock_entry *e)
+/* Clients download from the lock file's URL, and each repository has its own policy. */
+static bool is_in_other_repository(struct cli *cli, struct url_parts url)
+{
+    struct arena *a = &cli->arena;
+    const char *path = arena_printf(a, "%s/", url.path);
+    const json_t *names = json_in(a, cli_option_list(cli, "repo")), *name;
+    size_t i;
+
+    if (!url.is_valid || strcasecmp(url.authority, url_parts(a, import_repo_url(cli)).authority) != 0)
+        return false;
+    json_array_foreach (names, i, name)
+        if (strstr(path, arena_printf(a, "/%s/", json_string_value(name))))
+            return false;
+    return true;
+}
+
+/* Only the host leaves this machine, because a URL can contain a token. */
+static json_t *question_new(struct cli *cli, const struct lock_entry *e)
 {
     static const char *const causes[] = { [LOCK_LOCAL] = "local",
                                           [LOCK_GIT] = "git",
@@ -25,9 +44,15 @@ static json_t *question_new(const struct lock_entry *e)
     json_t *question =
         json_pack("{s:s, s:s, s:s}", "format", e->format, "package", e->package, "version", e->version);
 
-    if (e->source == LOCK_REGISTRY)
+    const struct url_parts url = url_parts(&cli->arena, e->registry);
+
+    if (e->source == LOCK_REGISTRY && is_in_other_repository(cli, url))
+        json_object_update_new(question,
+                               json_pack("{s:s, s:s, s:s}", "verdict", "unchecked", "cause", "registry",
+                                         "reason", "it comes from another repository of this server"));
+    else if (e->source == LOCK_REGISTRY)
         json_object_update_new(question, json_pack("{s:s*, s:s*, s:s*}", "file", e->file, "sha256", e->sha256,
-                                                   "registry", e->registry));
+                                                   "registry", *url.host ? url.host : NULL));
     else
         json_object_update_new(question, json_pack("{s:s, s:s, s:s}", "verdict", "unchecked", "cause",
                                                    causes[e->source], "reason", lock_source_text(e->source)));
@@ -51,7 +76,7 @@ static json_t *questions_read(struct cli *cli, int count, char **paths)
         if (!lock_file_parse(cli, *path, text, &lock))
             return NULL;
         for (const struct lock_entry *e = lock.entries; e < lock.entries + lock.count; e++) {
-            json_t *question = json_in(a, question_new(e));
+            json_t *question = json_in(a, question_new(cli, e));
             const char *key = json_text(a, json_incref(question));
             if (!json_object_get(seen, key))
                 json_array_append(questions, question);
@@ -151,7 +176,8 @@ static int public_questions_repeat(struct cli *cli, const json_t *questions)
     size_t i;
 
     json_array_foreach (questions, i, question) {
-        if (has_cause(question, "registry") && names_public_registry(&cli->arena, known, question)) {
+        if (has_cause(question, "registry") && json_string_at(question, "registry") &&
+            names_public_registry(&cli->arena, known, question)) {
             verdict_forget(question);
             json_object_del(question, "registry");
             json_array_append(repeated, question);

@@ -81,7 +81,7 @@ static void version_add(struct lock_file *lock, const json_t *component, const j
     if (repository && !url_after_scheme(repository))
         repository = arena_printf(a, "https://%s", repository);
     if (repository)
-        entry.registry = lock_registry_of(a, repository);
+        entry.registry = repository;
     else if (qualifier_of(a, purl, "vcs_url"))
         entry.source = LOCK_GIT;
     else if (download)

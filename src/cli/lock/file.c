@@ -152,14 +152,6 @@ enum lock_source lock_source_of(const char *address)
     return strstr(address, "://") && strncmp(address, "file:", strlen("file:")) != 0 ? LOCK_URL : LOCK_LOCAL;
 }
 
-/* Only the host leaves this machine, because a URL can contain a token. */
-const char *lock_registry_of(struct arena *a, const char *url)
-{
-    const char *host = url_parts(a, url).host;
-
-    return *host ? host : NULL;
-}
-
 const char *lock_sha256_of(const char *hash)
 {
     unsigned char digest[32];

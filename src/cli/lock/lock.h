@@ -18,7 +18,7 @@ enum lock_source {
 struct lock_entry {
     enum lock_source source;
     const char *format, *package, *version; /* The version can be "", unless the source is a registry. */
-    const char *registry;                   /* its host name; NULL: the client's default */
+    const char *registry;                   /* a URL in it; NULL: the client's default */
     const char *file, *sha256;              /* or NULL */
 };
 
@@ -39,9 +39,8 @@ const char *lock_source_text(enum lock_source source); /* why such an entry cann
 
 /* For readers. Their errors say what is damaged, and do not name the file. */
 void lock_add(struct lock_file *lock, struct lock_entry entry);
-enum lock_source lock_source_of(const char *address);           /* of something that is not in a registry */
-const char *lock_registry_of(struct arena *a, const char *url); /* for lock_entry.registry */
-const char *lock_sha256_of(const char *hash);                   /* of "sha256:HEX" or "HEX"; or NULL */
+enum lock_source lock_source_of(const char *address); /* of something that is not in a registry */
+const char *lock_sha256_of(const char *hash);         /* of "sha256:HEX" or "HEX"; or NULL */
 enum err lock_json_read(struct arena *a, const char *text, const json_t **ret, struct why *why);
 enum err lock_yaml_read(struct arena *a, const char *text, json_t **ret_documents, struct why *why);
 enum err lock_toml_read(struct arena *a, const char *text, const json_t **ret, struct why *why);

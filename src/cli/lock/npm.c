@@ -37,7 +37,7 @@ void lock_npm_add(struct lock_file *lock, const char *name, const char *version,
     struct lock_entry entry = { .format = "npm", .package = name, .version = version };
 
     if (resolved && is_in_registry(lock->arena, resolved, name, version))
-        entry.registry = lock_registry_of(lock->arena, resolved);
+        entry.registry = resolved;
     else if (resolved)
         entry.source = lock_source_of(resolved);
     if (entry.source == LOCK_REGISTRY && !*version)

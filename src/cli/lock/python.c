@@ -72,7 +72,7 @@ enum err lock_uv_read(struct lock_file *lock, const char *text, struct why *why)
         if (json_object_size(source) == 0)
             return fail(why, ERR_BAD_REQUEST, "the entry '%.100s' has no source", entry.package);
         entry.source = uv_source_of(source);
-        entry.registry = lock_registry_of(lock->arena, json_string_at(source, "registry"));
+        entry.registry = json_string_at(source, "registry");
         json_t *files = json_in(lock->arena, json_array());
         json_array_append(files, json_object_get(package, "sdist"));
         json_array_extend(files, json_object_get(package, "wheels"));
@@ -111,7 +111,7 @@ enum err lock_poetry_read(struct lock_file *lock, const char *text, struct why *
         const json_t *source = json_object_get(package, "source"), *files = json_object_get(package, "files");
         struct lock_entry entry = entry_of(package);
         entry.source = poetry_source_of(json_get_text(source, "type"));
-        entry.registry = lock_registry_of(lock->arena, json_string_at(source, "url"));
+        entry.registry = json_string_at(source, "url");
         if (!files) /* before Poetry 1.3 */
             files = json_object_get(json_get_nested(document, "metadata.files"), entry.package);
         files_add(lock, entry, files);

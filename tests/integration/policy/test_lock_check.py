@@ -96,6 +96,22 @@ def test_what_was_not_checked_has_not_passed(bench):
     assert check(bench.cli, lock, proxy, "--accept", "unavailable").code == USAGE
 
 
+def test_a_block_applies_whatever_the_host(bench):
+    bench.block(format="npm", package="evil", versions="1.0.0")
+    entry = {"version": "1.0.0", "resolved": "https://npm.example/evil/-/evil-1.0.0.tgz"}
+    run = check(bench.cli, npm_lock({}, {"evil": entry}), proxy_with_cooldown(bench), "--accept", "registry")
+    assert (run.code, run.causes("rejected")) == (REJECTED, {"evil@1.0.0": "block"})
+
+
+def test_another_repository_has_its_own_policy(bench):
+    proxy, other = proxy_with_cooldown(bench), proxy_with_cooldown(bench)
+    offer_npm(bench.up, "lib", {"1.0.0": 30})
+    entry = {"version": "1.0.0", "resolved": f"http://{bench.host}/{other}/lib/-/lib-1.0.0.tgz"}
+    lock, env = npm_lock({}, {"lib": entry}), {"PANTERA_REPO_URL": f"http://{bench.host}"}
+    assert check(bench.cli, lock, other, env=env).code == OK
+    assert check(bench.cli, lock, proxy, env=env).causes("unchecked") == {"lib@1.0.0": "registry"}
+
+
 def test_a_mirror_replaces_the_public_registry(bench):
     offer_npm(bench.up, "lib", {"1.0.0": 1})
     entry = {"version": "1.0.0", "resolved": "https://registry.yarnpkg.com/lib/-/lib-1.0.0.tgz"}
