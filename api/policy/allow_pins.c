@@ -33,6 +33,9 @@ static struct written subject_read(const struct allowed *s, const char *type)
 
     if (json_string_at(s->exception, "version"))
         subject.versions = json_get_text(s->exception, "version");
+    if (subject.versions &&
+        range_read(&s->req->arena, type_rules(type), subject.versions, &subject.versions, NULL) != OK)
+        subject.versions = NULL;
     return subject;
 }
 
@@ -78,15 +81,16 @@ void exception_reply(struct http_request *req, json_t *exception)
                          strcmp(json_get_text(exception, "kind"), EXCEPTION_ADVISORY) != 0;
 
     *s = (struct allowed){ .req = req, .exception = json_in(&req->arena, exception) };
-    json_object_set_new(exception, "pins", json_array());
+    json_object_set_new(exception, "pins", json_null());
     if (is_for_builds && name)
         s->repo = registry_repo(worker_of(req)->registry, name);
     else if (is_for_builds)
         repository_each(worker_of(req)->reader, "-proxy", NULL, proxy_try, s);
-    if (!has_pins(s->repo)) {
+    if (!has_pins(s->repo) || strpbrk(subject_read(s, s->repo->type).name, "*?")) {
         reply_done(req, 201, json_incref(exception));
         return;
     }
+    json_object_set_new(exception, "pins", json_array());
     s->type = arena_strdup(&req->arena, s->repo->type);
     s->subject = subject_read(s, s->type);
     format_find(s->repo->format)->pins_find(req, s->repo, s->subject.name, on_pins, s);

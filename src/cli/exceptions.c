@@ -115,6 +115,11 @@ int cli_allow(struct cli *cli, int argc, char **argv)
         return code;
     }
     allowed_tell(cli, answer);
+    if (cli_option(cli, "with-pins") && !json_is_array(json_object_get(answer, "pins"))) {
+        cli_say("its pins could not be looked up; for that, specify one package without a pattern, and "
+                "--repo");
+        return CLI_FAILED;
+    }
     if (json_array_size(json_object_get(answer, "pins")) > 0 && pins_are_wanted(cli, answer))
         return pins_allow(cli, body, answer);
     return CLI_OK;

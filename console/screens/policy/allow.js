@@ -65,7 +65,7 @@ export function allowDialog(reader, {reason, ...given}, fields = []) {
     const body = {...given, ...entered};
     try {
       const {pins, repo} = await call('POST', '/exceptions', body);
-      if (pins.length) return pinsQuestion(reader, {...body, repo}, pins);
+      if (pins?.length) return pinsQuestion(reader, {...body, repo}, pins);
     } catch (/** @type {Json} */ error) {
       if (!['BLOCKED', 'MALWARE'].includes(error.cause)) throw error;
       return overrideQuestion(reader, body, error);

@@ -237,7 +237,7 @@ struct document_answer {
     int64_t refusal_ends_ms;              /* set by the registry: when the first refusal ends; 0: never */
     const char *held;                     /* set by the registry: explanation.held */
     const struct waiting_target *waiting; /* a name that resolves to a former target (explain.h); or NULL */
-    const char *pins; /* of recent releases, as JSON: {VERSION: [[PACKAGE, VERSION]]} (pins.h); or NULL */
+    const char *pins; /* of each recent release: {VERSION: [[PACKAGE, VERSION, RANGE]]} (pins.h); or NULL */
     const struct document_file *files;
     unsigned file_count;
 };

@@ -144,11 +144,17 @@ static const char *feed_choose(struct cli *cli, json_t *body)
 
 static void protection_print(struct cli *cli, const json_t *body, const json_t *answer, const char *offer)
 {
+    const struct format *known = format_find(json_get_text(answer, "format"));
+
     if (json_string_at(answer, "cooldown"))
         cli_say_tamed("New upstream versions are held back for %s, because most malware is found by then. To "
                       "get one sooner, run "
                       "`pantera allow`. To change that, run `pantera cooldown set`.",
                       json_get_text(answer, "cooldown"));
+    else if (known && known->clients->starts_with_cooldown)
+        cli_say_tamed("This proxy has no cooldown. To hold new versions back, run `pantera repo edit %s "
+                      "--set cooldown.duration=1d`.",
+                      json_get_text(answer, "proxy"));
     if (json_string_at(body, "malware_feed"))
         cli_say("Known malware is blocked once the feed has been read; see `pantera advisory sources`. If a "
                 "report is wrong, run "

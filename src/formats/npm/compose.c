@@ -242,10 +242,7 @@ static void pins_note(struct composing *c, const struct document_source *s, cons
     if (!s->proxied || !s->policy ||
         !policy_is_recent(s->policy, released_ms(entry->text->times, entry->name)))
         return;
-    json_t *pins = npm_pins_read(c->q->arena, manifest_read(entry).all);
-    if (json_array_size(pins) > 0)
-        json_object_set(c->pins, entry->name, pins);
-    json_decref(pins);
+    json_object_set_new(c->pins, entry->name, npm_pins_read(c->q->arena, manifest_read(entry).all));
 }
 
 static bool waits_for_pin(const struct document_request *q, const char *version)
@@ -642,6 +639,10 @@ static enum err all_blocked_fail(const struct composing *c, struct why *why)
 {
     char time[32];
 
+    if (strcmp(c->reason, REASON_PIN) == 0)
+        return fail(why, ERR_FORBIDDEN,
+                    "'%.100s' needs packages that are still in cooldown (%s); `pantera explain` names them",
+                    c->q->package, c->reason);
     if (c->young < c->blocked || !c->first_allowed_ms)
         return fail(why, ERR_FORBIDDEN, "all versions of '%.100s' are blocked (%s)", c->q->package,
                     c->reason);

@@ -25,7 +25,7 @@ enum err npm_validate(const struct response *r, struct why *why);
 /* document_kind.targets. A target's date is that of the newest release that existed while it had the tag. */
 unsigned npm_targets(const struct document_source *s, struct arena *a, struct target *ret, unsigned room);
 
-/* pins.c: a new array of [PACKAGE, VERSION]. */
+/* pins.c: a new array of [PACKAGE, VERSION, RANGE]. */
 json_t *npm_pins_read(struct arena *a, struct span manifest);
 
 #endif

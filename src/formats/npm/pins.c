@@ -29,7 +29,7 @@ static void pin_add(json_t *pins, struct arena *a, const char *package, const ch
     }
     const char *version = lowest_version(range);
     if (version)
-        json_array_append_new(pins, json_pack("[s, s]", package, version));
+        json_array_append_new(pins, json_pack("[s, s, s]", package, version, range));
 }
 
 json_t *npm_pins_read(struct arena *a, struct span manifest)

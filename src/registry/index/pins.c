@@ -14,6 +14,7 @@
 #include "pantera/auth/configuration.h"
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
+#include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/registry/task.h"
 #include "pantera/reply/explain.h"
@@ -25,7 +26,7 @@ struct walk {
     struct request_task task;
     struct document root;
     const char *base;
-    /* package → {"held": {version: [repository, released_ms]}, "pins": {version: [[package, version]]}} */
+    /* package → {"held": {version: [repository, released_ms]}, "pins": as document_answer.pins} */
     json_t *indexes;
     unsigned pending; /* indexes that are being read */
     struct http_listener_options listener;
@@ -98,21 +99,39 @@ static const json_t *entry_of(const json_t *index, const char *list, const char 
     return json_object_get(json_object_get(index, list), version);
 }
 
+/* A client takes a higher version of the range if someone has allowed one. That version is recent too. */
+static const char *version_taken(struct walk *w, const json_t *index, const char *lowest, const char *range)
+{
+    const struct repo *repo = task_repo(&w->task);
+    const json_t *pins;
+    const char *version;
+
+    if (!repo || !entry_of(index, "held", lowest) ||
+        range_read(&w->task.arena, type_rules(repo->type), range, &range, NULL) != OK)
+        return lowest;
+    json_object_foreach (json_object_get(index, "pins"), version, pins)
+        if (!entry_of(index, "held", version) && !strchr(version, '-') &&
+            range_contains(type_rules(repo->type), range, version))
+            return version;
+    return lowest;
+}
+
 /* Appends [release, package, version] to `waiting` for each pin in cooldown that the release leads to. */
 static void release_follow(struct walk *w, const char *release, json_t *pins, json_t *waiting)
 {
     json_t *queue = json_copy(pins), *seen = json_object();
 
     for (size_t i = 0; i < json_array_size(queue); i++) {
-        const char *package, *version;
-        if (json_unpack(json_array_get(queue, i), "[s, s]", &package, &version) != 0)
+        const char *package, *lowest, *range;
+        if (json_unpack(json_array_get(queue, i), "[s, s, s]", &package, &lowest, &range) != 0)
             continue;
+        const json_t *index = index_get(w, package);
+        const char *version = version_taken(w, index, lowest, range);
         if (!json_object_get(seen, package))
             json_object_set_new(seen, package, json_object());
         if (entry_of(seen, package, version))
             continue;
         json_object_set_new(json_object_get(seen, package), version, json_true());
-        const json_t *index = index_get(w, package);
         if (entry_of(index, "held", version))
             json_array_append_new(waiting, json_pack("[s, s, s]", release, package, version));
         json_array_extend(queue, (json_t *)entry_of(index, "pins", version));
@@ -253,8 +272,9 @@ static void on_checked(struct http_request *req, struct waiting_pins found, void
 bool pins_check_begin(struct gather *g, struct composed *c)
 {
     const struct repo *repo = repo_ref_get(g->worker->registry, &g->repo);
+    bool has_pins = c->answer.pins && strstr(c->answer.pins, "[[");
 
-    if (!c->answer.pins || g->document.withheld || !g->req || !repo)
+    if (!has_pins || g->document.withheld || !g->req || !repo)
         return false;
     g->text = c;
     walk_begin(g->req, repo, &g->document, c, on_checked, g);

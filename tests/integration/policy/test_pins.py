@@ -76,6 +76,25 @@ def test_a_pin_that_cannot_be_read_holds_nothing_back(bench):
     assert list(response.json()["versions"]) == ["1.0.0"]
 
 
+@pytest.mark.parametrize("operator", ["^", ">="])
+def test_a_range_waits_for_any_of_its_versions(bench, operator):
+    name, proxy = f"ranged{next(NUMBERS)}", bench.proxy("npm", cooldown=DAY)
+    needs = {"dependencies": {f"{name}-lib": f"{operator}1.1.0"}}
+    offer_package(bench.up, name, {"1.0.0": (date(OLD), {}), "1.1.0": (date(LEFT), needs)})
+    offer_package(bench.up, f"{name}-lib", {"1.1.0": (date(YOUNG), {}), "1.1.1": (date(0), {})})
+    assert listed(bench, proxy, name) == {"1.0.0"}
+    bench.cli("allow", f"{name}-lib", "1.1.1", "--repo", proxy, "--reason", "fix")
+    assert listed(bench, proxy, name) == {"1.0.0", "1.1.0"}
+
+
+def test_with_pins_fails_if_it_cannot_find_them(bench):
+    tool, proxy = offer_tool(bench, YOUNG, YOUNG), bench.proxy("npm", cooldown=DAY)
+    for words in [tool, "1.1.0"], [f"{tool}-l*", "--repo", proxy]:
+        process = bench.cli.start("allow", *words, "--reason", "r", "--with-pins")
+        assert "could not be looked up" in process.communicate(timeout=60)[1] and process.returncode == 1
+    assert not bench.asked(tool)
+
+
 def test_explain_names_the_pin(bench):
     tool, proxy = offer_tool(bench, LEFT, YOUNG), bench.proxy("npm", cooldown=DAY)
     said = bench.admin.must("GET", f"/explain?repository={proxy}&package={tool}@1.1.0")
@@ -131,7 +150,7 @@ class Graph:
     def manifest(rng, pins):
         fields = {"devDependencies": {"never-asked": "1.0.0"}}
         for number, (name, version) in enumerate(pins):
-            spec = rng.choice(["", "", "=", "v", "^", "~", ">="]) + version
+            spec = rng.choice(["", "", "=", "v", "~"]) + version
             name, spec = (f"alias{number}", f"npm:{name}@{spec}") if rng.random() < 0.3 else (name, spec)
             kind = rng.choice(["dependencies", "optionalDependencies", "peerDependencies"])
             fields.setdefault(kind, {})[name] = spec
