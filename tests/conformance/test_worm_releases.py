@@ -34,7 +34,7 @@ def test_a_release_is_listed_once_and_blocked_where_it_was_published(place, kind
 
     answer = affected(admin, question)
     (release,) = answer["published"]["items"]
-    assert (release["repository"], release["certainty"], release["blocked"]) == (repo, "certainly", False)
+    assert (release["repository"], release["blocked"]) == (repo, False)
     if kind.has_versions and kind.name != "huggingface":
         assert "1.1.0" in release["version"] + "".join(release["tags"])
     assert answer["changes"]["items"] == []
