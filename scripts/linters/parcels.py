@@ -24,7 +24,7 @@ CROSSINGS = {
     "release_file": Crossing(INSPECT, "release_parcel", "url may_miss"),
     "document": Crossing(READERS, "document_parcel given_document_parcel",
                          "link owns reach digest_folder signs takes_any_copy is_for_scan stored_only "
-                         "ret_owner is_transient version_list"),
+                         "ret_owner is_transient version_list withheld"),
     "document_source": Crossing(READERS, "source_parcel", "name_owners"),
     "document_date": Crossing(READERS, "date_parcel"),
     "document_request": Crossing(READERS, "compose_arguments", "arena spool"),
