@@ -343,8 +343,9 @@ struct document_kind { /* static const; one for each kind of index */
     /* For an index with pins (pins.h): writes the index of `package` that a client reads after `d`. False:
      * the name is invalid. On the loop; or NULL. */
     bool (*pinned)(const struct document *d, const char *package, struct arena *a, struct document *ret);
-    /* Clients take what it lacks for "no advisories", so a member that is left out is reported. */
-    bool is_audit;
+    /* For a report of advisories: whether this result has none. Clients take that for "safe", so it is an
+     * error if a member was left out. On the loop, for results of at most 4 KiB; or NULL. */
+    bool (*audit_is_clean)(const char *data, size_t size);
     /* For indexes that upstreams offer in different forms: writes the document to read if upstream lacks or
      * refuses `d`. Its kind can name a further one. False: there is no other form. Not for parts. On the
      * loop. */

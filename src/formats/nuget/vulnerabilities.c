@@ -121,10 +121,15 @@ static enum err vulnerabilities_compose(const struct document_request *q,
         strcmp(q->variant, PAGE) == 0 ? json_incref(m.page) : index_json(q->base, m.updated_ms), ret, answer);
 }
 
+static bool page_is_empty(const char *data, size_t size)
+{
+    return size == strlen("{}") && *data == '{';
+}
+
 static const struct document_kind vulnerabilities_kind = { .name = "nuget-vulnerabilities",
                                                            .limit = MIB(1),
                                                            .audience = DOCUMENT_SHARED,
-                                                           .is_audit = true,
+                                                           .audit_is_clean = page_is_empty,
                                                            .compose = vulnerabilities_compose,
                                                            .parts = index_parts,
                                                            .content = &vulnerabilities_kind };

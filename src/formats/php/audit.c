@@ -214,14 +214,6 @@ static void audit_forward(struct http_request *req, struct audit *audit)
     api_ask(req, audit);
 }
 
-/* True if an upstream has refused its root, or has its advisories only in the metadata while the audit asks
- * the APIs of others. */
-static bool some_upstream_is_left_out(const struct audit *audit, const json_t *offers)
-{
-    return json_integer_value(json_object_get(offers, "roots")) < audit->proxy_count ||
-           (json_array_size(audit->apis) && json_object_get(offers, "metadata"));
-}
-
 static void on_offers(struct http_request *req, enum err e, const struct why *why, const char *data,
                       size_t size, void *arg)
 {
@@ -229,8 +221,11 @@ static void on_offers(struct http_request *req, enum err e, const struct why *wh
     const json_t *offers = e ? NULL : json_in(&req->arena, json_read(data, size, 0, NULL));
 
     audit->apis = json_object_get(offers, "apis");
-    if ((e == OK || e == ERR_NOT_FOUND) && some_upstream_is_left_out(audit, offers))
+    bool lacks_root = json_integer_value(json_object_get(offers, "roots")) < audit->proxy_count;
+    if ((e == OK || e == ERR_NOT_FOUND) && lacks_root)
         audit_merger_add_failure(audit->merger);
+    if (json_array_size(audit->apis) && json_object_get(offers, "metadata"))
+        audit_merger_skip_upstream(audit->merger);
     if (json_array_size(audit->apis))
         audit_forward(req, audit);
     else if (json_object_get(offers, "metadata"))

@@ -34,10 +34,19 @@ static enum err advisories_compose(const struct document_request *q, const struc
     return e;
 }
 
+static bool advisories_are_empty(const char *data, size_t size)
+{
+    json_t *root = json_read(data, size, 0, NULL);
+    bool is_empty = json_array_size(json_object_get(root, "advisories")) == 0;
+
+    json_decref(root);
+    return is_empty;
+}
+
 static const struct document_kind advisories_kind = {
     .name = "pub-advisories",
     .limit = MIB(8),
-    .is_audit = true,
+    .audit_is_clean = advisories_are_empty,
     .compose = advisories_compose,
 };
 

@@ -139,7 +139,7 @@ static bool source_is_irreplaceable(const struct gather *g, const struct source 
     const struct document *d = &g->document;
     bool has_packages = d->package || d->kind->catalog;
 
-    return has_packages && !d->expected && !g->recorded.is_known && !d->kind->is_audit &&
+    return has_packages && !d->expected && !g->recorded.is_known && !d->kind->audit_is_clean &&
            member_may_have_name(&g->members.list[s->pub.position]) && g->has_rival_proxies;
 }
 
@@ -306,9 +306,8 @@ static enum err audit_report_gap(const struct gather *g, enum err e, struct why 
 {
     const struct repo *repo = registry_repo(g->worker->registry, g->repo.name);
 
-    if (repo && registry_fails_incomplete_audits(repo))
-        return fail(why, ERR_UPSTREAM, "the audit is incomplete, because '%.150s' did not return advisories",
-                    g->left_out.data);
+    if (e == ERR_NOT_FOUND || (repo && registry_fails_incomplete_audits(repo)))
+        return gather_audit_fail(g, why);
     http_set_header(g->req, "Pantera-Warning", AUDIT_INCOMPLETE);
     return e;
 }
@@ -407,7 +406,7 @@ static void gather_opened(struct gather *g)
     } else if (e == ERR_NOT_FOUND && g->members.failed_id) {
         e = name_failure(g, &why);
     }
-    if (g->document.kind->is_audit && g->left_out.length && (e == OK || e == ERR_NOT_FOUND))
+    if (g->document.kind->audit_is_clean && g->left_out.length && (e == OK || e == ERR_NOT_FOUND))
         e = audit_report_gap(g, e, &why);
     if (e) {
         gather_fail(g, e, &why);

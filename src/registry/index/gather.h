@@ -52,6 +52,8 @@ void gather_peek(struct http_request *req, const struct repo *repo, const struct
 void gather_repeat(struct gather *g); /* begins again with g->document, for a request that has not ended */
 void gather_free(struct gather *g);
 void gather_fail(struct gather *g, enum err e, const struct why *why);
+/* UPSTREAM, for a report of advisories that lacks those of a member. */
+enum err gather_audit_fail(const struct gather *g, struct why *why);
 void gather_end(struct gather *g, struct composed *c); /* takes the reference to `c` */
 
 #endif

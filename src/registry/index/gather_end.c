@@ -171,14 +171,34 @@ static void turn_await(struct gather *g, struct composed *c)
 }
 
 /* Ranges count the bytes of the text. */
+enum err gather_audit_fail(const struct gather *g, struct why *why)
+{
+    return fail(why, ERR_UPSTREAM, "the audit is incomplete, because '%.150s' did not return advisories",
+                g->left_out.data);
+}
+
+static bool audit_would_mislead(const struct gather *g, const struct composed *c)
+{
+    const struct document_kind *kind = g->document.kind;
+
+    return kind->audit_is_clean && g->left_out.length && c->err == OK && c->data && c->size <= KIB(4) &&
+           kind->audit_is_clean(c->data, c->size);
+}
+
 void gather_end(struct gather *g, struct composed *c)
 {
     const struct document_kind *kind = g->document.kind;
+    struct why why;
 
     if (g->peek) {
         g->peek(c, g->arg);
         gather_free(g);
         composed_release(c);
+        return;
+    }
+    if (audit_would_mislead(g, c)) {
+        composed_release(c);
+        gather_fail(g, gather_audit_fail(g, &why), &why);
         return;
     }
     if (c->err == OK && pins_check_begin(g, c))

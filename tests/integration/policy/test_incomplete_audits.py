@@ -10,6 +10,10 @@ AUDITS = {
     "nuget": ("GET", "vulnerabilities/all.json", None),
     "php": ("POST", "security-advisories.json", b"packages[]=a/lib"),
 }
+EVERY_AUDIT = AUDITS | {
+    "npm": ("POST", "-/npm/v1/security/advisories/bulk", b'{"lib": ["1.0.0"]}'),
+    "pub": ("GET", "api/packages/lib/advisories", None),
+}
 
 
 def offer_advisories(bench, kind, folder):
@@ -31,6 +35,8 @@ def offer_advisories(bench, kind, folder):
             },
             "api": {"advisories": {"a/lib": [{"link": ADVISORY}]}},
         },
+        "npm": {"-/npm/v1/security/advisories/bulk": {"lib": [{"url": ADVISORY}]}},
+        "pub": {"api/packages/lib/advisories": {"advisories": [{"id": ADVISORY}]}},
     }[kind]
     for path, value in documents.items():
         bench.offer(f"{folder}/{path}", value)
@@ -39,7 +45,7 @@ def offer_advisories(bench, kind, folder):
 
 def audit(bench, kind, folders, **keys):
     members = [bench.proxy(kind, f"/{folder}") for folder in folders]
-    method, path, body = AUDITS[kind]
+    method, path, body = EVERY_AUDIT[kind]
     group = bench.repository(f"{kind}-group", members=members, **keys)
     return bench.admin.repo(method, f"/{group}/{path}", body)
 
@@ -66,3 +72,25 @@ def test_an_audit_without_any_advisories_can_be_made_to_fail(bench, kind):
     assert "Pantera-Warning" in audit(bench, kind, ["plain"]).headers
     failed = audit(bench, kind, ["plain"], incomplete_audits="fail")
     assert failed.status == 502 and b"incomplete" in failed.body
+
+
+CLEAN = {
+    "nuget": {"page.json": {}},
+    "php": {"api": {"advisories": []}},
+    "npm": {"-/npm/v1/security/advisories/bulk": {}},
+    "pub": {"api/packages/lib/advisories": {"advisories": []}},
+}
+
+
+@pytest.mark.parametrize("kind", EVERY_AUDIT)
+def test_an_incomplete_audit_fails_if_it_found_nothing(bench, kind):
+    offer_advisories(bench, kind, "working")
+    first, *_ = offer_advisories(bench, kind, "denying")
+    bench.up.faults = {first: bench.up.status(403)}
+    partial = audit(bench, kind, ["working", "denying"], partial_indexes=True)
+    assert ADVISORY in partial.body.decode().replace("\\/", "/") and "Pantera-Warning" in partial.headers
+    for path, report in CLEAN[kind].items():
+        bench.offer(f"working/{path}", report)
+    assert audit(bench, kind, ["working"]).status == 200
+    for folders in (["working", "denying"], ["denying", "working"], ["denying"]):
+        assert audit(bench, kind, folders, partial_indexes=True).status >= 400, folders

@@ -90,6 +90,7 @@ struct merger {
     bool is_stale;           /* this server's advisories */
     const char *warning;     /* about their age, or NULL */
     bool is_unchecked;       /* neither they nor upstream's cover the format */
+    bool skips_upstream;     /* audit_merger_skip_upstream */
     const char *warning_key; /* the member of the answer that the client prints, or NULL */
 };
 
@@ -147,6 +148,13 @@ void audit_merger_add(void *merger, const char *data, size_t size)
 void audit_merger_add_failure(void *merger)
 {
     audit_merger_add(merger, "", 0);
+}
+
+void audit_merger_skip_upstream(void *merger)
+{
+    struct merger *m = merger;
+
+    m->skips_upstream = true;
 }
 
 static json_t *upstream_parse(const char *data, size_t size)
@@ -258,19 +266,23 @@ static void warning_add(struct answer_task *t, const char *text)
     json_object_set_new(t->answer, key, json_sprintf("%s%s%s", earlier, *earlier ? "; " : "", text));
 }
 
-/* npm's older kind of report has more than its advisories. */
-static bool report_is_clean(const json_t *report)
+/* Composer's report and npm's older one have more than their advisories. A package can have an empty list. */
+static bool report_is_clean(json_t *report)
 {
-    const json_t *advisories = json_object_get(report, "advisories");
+    json_t *advisories = json_object_get(report, "advisories"), *entries;
+    const char *key;
 
-    return json_object_size(json_is_object(advisories) ? advisories : report) == 0;
+    json_object_foreach (json_is_object(advisories) ? advisories : report, key, entries)
+        if (json_array_size(entries) || json_object_size(entries))
+            return false;
+    return true;
 }
 
 static void merged_reply(struct answer_task *t)
 {
     bool some_failed = t->upstream_failed || t->other_failed;
-    /* Scripts read only the result, so a notice is not enough if nothing was found. */
-    bool would_mislead = t->notice && some_failed && report_is_clean(t->answer);
+    /* Scripts read only the result, so a warning is not enough if nothing was found. */
+    bool would_mislead = some_failed && report_is_clean(t->answer);
 
     if ((t->upstream_failed || would_mislead) && t->merger.needs_upstream) {
         const char *cause = t->merger.is_stale ? AUDIT_STALE : "no advisory source covers this format";
@@ -284,15 +296,16 @@ static void merged_reply(struct answer_task *t)
                             cause);
         return;
     }
-    if (t->merger.must_be_complete && (some_failed || t->merger.is_unchecked || t->merger.is_stale)) {
+    bool has_gap = some_failed || t->merger.skips_upstream;
+    if (t->merger.must_be_complete && (has_gap || t->merger.is_unchecked || t->merger.is_stale)) {
         const char *own_gap = t->merger.is_stale ? AUDIT_STALE : AUDIT_UNCHECKED;
         reply_fail_text(t->task.req, ERR_UPSTREAM, "the audit is incomplete: %s",
-                        some_failed ? AUDIT_INCOMPLETE : own_gap);
+                        has_gap ? AUDIT_INCOMPLETE : own_gap);
         return;
     }
     if (t->merger.is_unchecked)
         warning_add(t, AUDIT_UNCHECKED);
-    if (some_failed && json_array_size(t->merger.others))
+    if (t->merger.skips_upstream || (some_failed && json_array_size(t->merger.others)))
         warning_add(t, AUDIT_INCOMPLETE);
     else if (some_failed)
         warning_add(t, "the upstream did not respond; only this server's advisories are shown");

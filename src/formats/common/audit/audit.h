@@ -28,9 +28,11 @@ void audit_merger_refuse_stale(void *merger);
 void audit_merger_warn_in(void *merger, const char *key);
 /* Keeps the answer of a further upstream of a group. */
 void audit_merger_add(void *merger, const char *data, size_t size);
-/* An upstream's advisories are missing. That only gives a warning, so that a member without a working API
- * stops no build. */
+/* An upstream has failed. The audit then fails if it finds nothing, unless a source covers the format. */
 void audit_merger_add_failure(void *merger);
+/* An upstream offers advisories in a form that the audit cannot use. That only gives a warning, because an
+ * error would stop every build for good. */
+void audit_merger_skip_upstream(void *merger);
 /* Replies with upstream's answer and ours. After an error, it replies with ours alone, or fails if no
  * source covers the format. */
 document_cb audit_answer;
@@ -38,7 +40,7 @@ document_cb audit_answer;
 typedef void audit_join_fn(json_t *answer, json_t *more);
 audit_join_fn audit_join_lists;
 /* As audit_answer, for the answers that audit_merger_add has kept. If some upstreams have failed, the
- * static header `notice`, which the client prints, says so. A clean report then needs a source. */
+ * static header `notice`, which the client prints, says so. */
 void audit_answer_joined(struct http_request *req, void *merger, audit_join_fn *join, const char *notice);
 /* For an upstream that offers no advisories, and a client that audits in every build. An error would stop
  * all builds, so a missing source only gives the warning. */

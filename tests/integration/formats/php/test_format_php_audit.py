@@ -95,6 +95,9 @@ def test_an_audit_says_that_it_has_left_out_an_upstream(bench, first, second, is
     group = bench.repository("php-group", members=[bench.proxy("php", "/a"), bench.proxy("php", "/b")])
     form = f"packages[]={NAME}".encode()
     answer = bench.admin.repo("POST", f"/{group}/security-advisories.json", form, FORM)
+    if second == "refusing":  # Nothing was found, so a warning is not enough.
+        assert answer.status == 502, answer
+        return
     assert answer.status == 200, answer
     warning = answer.json().get("warning", "")
     assert ("some upstreams did not respond" in warning) == is_partial
