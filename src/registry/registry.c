@@ -20,6 +20,7 @@
 #include "src/registry/index/compose.h"
 #include "src/registry/policy/policy_view.h"
 #include "src/registry/proxy/flight.h"
+#include "src/registry/proxy/date_backlog.h"
 
 enum { SWEEP_MS = 1000 };
 
@@ -129,6 +130,7 @@ void registry_free(struct registry *r)
         return;
     r->closing = true;
     refreshes_stop(r);
+    date_backlogs_stop(r->worker);
     flights_stop(r);
     for (unsigned i = 0; i < REPO_BUCKETS; i++)
         while (r->repos[i]) {

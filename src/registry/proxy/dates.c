@@ -17,11 +17,12 @@
 #include "pantera/base/work.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/index/readers.h"
+#include "src/registry/proxy/date_backlog.h"
 #include "src/registry/proxy/flying.h"
 #include "src/registry/proxy/dates.h"
 
-enum { AT_ONCE = 6, CATALOG_AT_ONCE = 16 }; /* parallel requests for one source */
-#define PATIENCE_MS 20000     /* clients give up soon after that, so later requests ask for the rest */
+enum { AT_ONCE = 6 };         /* parallel requests for one package */
+#define PATIENCE_MS 20000     /* clients give up soon after that, so the rest is left for later */
 #define AGAIN_MS 15000        /* pause after a failed request */
 #define DATE_PREFIX ".dates/" /* no repository has such a path: it begins with a dot */
 
@@ -41,7 +42,7 @@ struct dates {
     unsigned wanted;      /* how many the format has just added */
     unsigned flying, at_once, failures, failures_max;
     bool is_asking;
-    bool failed; /* upstream does not answer: stop asking */
+    bool failed; /* stop asking: upstream does not answer, or it takes too long */
     void (*done)(struct source *s);
 };
 
@@ -193,7 +194,11 @@ static void dates_learn_next(struct dates *d)
     if (d->is_asking) /* An index has answered at once, and the loop below goes on. */
         return;
     d->is_asking = true;
-    d->failed |= clock_mono_ms() - d->begun_ms > PATIENCE_MS;
+    if (!d->failed && clock_mono_ms() - d->begun_ms > PATIENCE_MS) {
+        d->failed = true;
+        if (s->document->kind->catalog && !s->document->kind->locate_undated && !s->worker->registry->closing)
+            date_backlog_start(s, d->list + d->next, d->count - d->next);
+    }
     while (d->next < d->count && d->flying < d->at_once) {
         struct document_date *date = &d->list[d->next];
         if (date->released_ms >= 0)
@@ -279,6 +284,7 @@ void dates_learn(struct source *s, void (*done)(struct source *s))
     d->at_once = s->document->kind->catalog ? CATALOG_AT_ONCE : AT_ONCE;
     d->failures_max = s->document->kind->catalog ? CATALOG_AT_ONCE : 1;
     d->begun_ms = clock_mono_ms();
+    d->failed = s->document->kind->catalog && date_backlog_exists(s); /* Only the first client waits. */
     d->source = s;
     d->done = done;
     dates_want(d);

@@ -4,6 +4,7 @@ formats is in tests/conformance/test_cooldown_memory.py."""
 
 import gzip
 import hashlib
+import threading
 import time
 
 import pytest
@@ -101,6 +102,27 @@ def test_a_suite_of_many_packages_lists_no_young_one(bench, count, index_days):
     wait_until("the suite is dated", lambda: packages(bench.admin, "x", repo=proxy) == wanted, 300)
     asked = {path for method, path, _ in bench.up.log if method == "HEAD"}
     assert len(asked) == (0 if is_stable_release else count + 1)
+
+
+@pytest.mark.long
+def test_dates_are_learned_after_the_first_client_has_stopped_waiting(bench):
+    def slow_head(handler):
+        is_fast.wait(1)
+        handler.answer(200, b"", bench.up.headers[handler.path.lstrip("/")])
+
+    def asked():
+        return {path for method, path, _ in bench.up.log if method == "HEAD"}
+
+    is_fast, old = threading.Event(), {(f"p{n:04}", "1", "all"): 30 for n in range(600)}
+    offer_suite(bench.up, {**old, ("young", "1", "all"): 1})
+    bench.up.faults = {path: slow_head for path in bench.up.files if path.startswith("pool/")}
+    proxy = bench.proxy("deb", cooldown=WEEK)
+    bench.admin.get(f"/{proxy}/dists/x/InRelease")
+    bench.admin.get(f"/{proxy}/dists/x/InRelease")
+    assert len(asked()) < len(old)
+    is_fast.set()
+    wait_until("all dates", lambda: len(asked()) == len(old) + 1)
+    wait_until("the index", lambda: ("young", "1") not in packages(bench.admin, "x", repo=proxy), 60)
 
 
 def test_an_update_without_a_date_does_not_replace_a_stored_package(bench):
