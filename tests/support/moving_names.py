@@ -79,7 +79,14 @@ class ImageTag(Name):
                         [self.offer("blobs", "application/vnd.oci.image.layer.v1.tar+gzip", layer)])
         return self.offer("manifests", OCI_MANIFEST, data) | {"platform": platform}
 
+    def date_move(self, days):
+        """Without the tag's Last-Modified, the proxy would know that the tag has only just moved."""
+        headers = self.up.headers.setdefault(self.prefix + self.path, {})
+        headers["Last-Modified"] = date(days, "%a, %d %b %Y %H:%M:%S GMT")
+
     def publish(self, days):
+        if self.prefix + self.path in self.up.files:
+            self.date_move(days)
         return self.point(self.image(days, "amd64")["digest"])
 
     def resolve(self, path=None):
@@ -95,6 +102,8 @@ class ImageTag(Name):
 
 class IndexTag(ImageTag):
     def publish(self, days, arm_delay=0):
+        if self.prefix + self.path in self.up.files:
+            self.date_move(days)
         images = [self.image(days, "amd64"), self.image(days - arm_delay, "arm64")]
         data = json.dumps({"schemaVersion": 2, "mediaType": OCI_INDEX, "manifests": images}).encode()
         return self.point(self.offer("manifests", OCI_INDEX, data)["digest"])

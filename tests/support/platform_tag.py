@@ -37,6 +37,8 @@ class PlatformTag(ImageTag):
         self.images.append(self.point(self.offer("manifests", OCI_INDEX, data)["digest"]))
         for path, content in self.up.files.items():
             self.up.headers[path] = {"Docker-Content-Digest": sha(content)}
+        if len(self.images) > 1:
+            self.date_move(days)
 
     def allow(self, number, since=4):
         """The image's first platform left the cooldown `since` days ago."""

@@ -19,6 +19,7 @@ struct target {
     const char *name, *version;
     int64_t date_ms;   /* for the format's own use; or 0 */
     const char *entry; /* what else the format needs to offer this target again; or NULL */
+    int64_t seen_ms;   /* of a former target: the last check at which upstream still showed it; or 0 */
 };
 struct targets {
     struct target *list;

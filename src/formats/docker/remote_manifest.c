@@ -32,8 +32,9 @@ enum { LOOKS = 12, LAYERS_MOST = 64 };
 
 struct ask { /* the request's memory */
     struct oci_call *call;
-    const char *reference; /* the client's, or the digest that was chosen for its tag */
-    const char *dates;     /* dates found so far, "sha256:…=1700000000000;…"; 0: unknown */
+    const char *reference;  /* the client's, or the digest that was chosen for its tag */
+    const char *dates;      /* dates found so far, "sha256:…=1700000000000;…"; 0: unknown */
+    int64_t moved_after_ms; /* for remote_tag_date */
     unsigned looks;
     const char *wanted;      /* the digest that is being read */
     bool wants_image;        /* It names an image, not a configuration. */
@@ -386,6 +387,7 @@ static bool judge(struct ask *q, const json_t *facts)
         return false;
     if (n.released_ms < 0 && q->looks >= LOOKS)
         n.released_ms = 0;
+    n.released_ms = remote_tag_date(n.released_ms, q->moved_after_ms);
     q->digest = n.version;
     q->doubtful_layers = layers_to_check(q, member, facts);
     q->call->pull.member = repo_ref_of(member);
@@ -414,11 +416,12 @@ static void refuse(struct ask *q)
     manifest_failed(q->call->req, q->err ? q->err : ERR_NOT_FOUND, &q->why);
 }
 
-static void on_tag_resolved(const char *digest, void *ask)
+static void on_tag_resolved(const char *digest, int64_t moved_after_ms, void *ask)
 {
     struct ask *q = ask;
 
     q->reference = digest;
+    q->moved_after_ms = moved_after_ms;
     ask_facts(q);
 }
 

@@ -45,8 +45,9 @@ struct candidate {
     const char *digest;
     json_t *manifests; /* the digests of the image and its platforms */
     size_t manifests_read;
-    const char *config;  /* the digest of a configuration that is still to be read; or NULL */
-    int64_t released_ms; /* the latest date so far; or 0 */
+    const char *config;     /* the digest of a configuration that is still to be read; or NULL */
+    int64_t released_ms;    /* the latest date so far; or 0 */
+    int64_t moved_after_ms; /* the tag still had another image then; or 0 */
     bool has_failed_read;
     bool has_met_outage;      /* a read failed because of upstream, which may be limiting downloads */
     bool has_unread_platform; /* that is not in use */
@@ -82,6 +83,12 @@ static const char *image_at(const struct tag_search *s, unsigned position)
     if (position > s->former.count)
         return NULL;
     return position ? s->former.list[position - 1].version : s->newest;
+}
+
+/* When upstream last showed the image before the one at `position`; or 0. */
+static int64_t predecessor_seen_ms(const struct tag_search *s, unsigned position)
+{
+    return position < s->former.count ? s->former.list[position].seen_ms : 0;
 }
 
 static struct document manifest_document(const struct tag_search *s, const char *digest)
@@ -134,6 +141,7 @@ static const json_t *facts_parse(struct http_request *req, enum err e, const cha
 static void candidate_begin(struct tag_search *s, const char *digest)
 {
     s->candidate = (struct candidate){ .digest = digest,
+                                       .moved_after_ms = predecessor_seen_ms(s, s->position),
                                        .is_served = served_ms(s, digest) != 0,
                                        .manifests = json_in(&s->call->req->arena, json_pack("[s]", digest)) };
 }
@@ -261,13 +269,18 @@ static bool date_read(struct tag_search *s, const struct repo *owner)
 
 /* --- JUDGE --- */
 
+int64_t remote_tag_date(int64_t released_ms, int64_t moved_after_ms)
+{
+    return released_ms > 0 && released_ms < moved_after_ms ? moved_after_ms : released_ms;
+}
+
 /* Only the newest image is judged under the tag, so that the list of blocked versions shows its date. */
 static struct policy_named candidate_names(const struct tag_search *s, int64_t released_ms)
 {
     const char *digest = s->candidate.digest;
 
     return (struct policy_named){ s->call->image, digest == s->newest ? s->call->reference : NULL, digest,
-                                  released_ms };
+                                  remote_tag_date(released_ms, s->candidate.moved_after_ms) };
 }
 
 static enum err candidate_judge(struct tag_search *s, const struct repo *owner, int64_t released_ms)
@@ -463,7 +476,7 @@ static void search_run(struct tag_search *s)
     const char *chosen = s->candidate.digest;
     if (chosen && chosen != s->newest)
         explain_waiting(s->call->req, &(struct waiting_target){ s->call->reference, chosen, s->newest });
-    s->done(chosen ? chosen : s->newest, s->arg);
+    s->done(chosen ? chosen : s->newest, chosen ? 0 : predecessor_seen_ms(s, 0), s->arg);
 }
 
 bool remote_tag_resolve(struct oci_call *c, const struct repo *owner, tag_resolved_cb *done, void *arg)

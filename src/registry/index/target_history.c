@@ -40,6 +40,7 @@ struct targets former_targets(struct arena *a, const char *history, const char *
             .version = json_get_text(item, "version"),
             .date_ms = json_integer_value(json_object_get(item, "date_ms")),
             .entry = json_string_at(item, "entry"),
+            .seen_ms = json_integer_value(json_object_get(item, "seen_ms")),
         };
     }
     return former;
@@ -58,9 +59,9 @@ static void list_add(json_t *list, const struct target *target, int64_t now_ms)
 
     while (json_array_size(list) > at)
         json_array_remove(list, at);
-    json_array_append_new(list, json_pack("{s:s, s:I, s:I, s:s*}", "version", target->version, "noted_ms",
-                                          first_noted_ms, "date_ms", (json_int_t)target->date_ms, "entry",
-                                          target->entry));
+    json_array_append_new(list, json_pack("{s:s, s:I, s:I, s:I, s:s*}", "version", target->version, "seen_ms",
+                                          (json_int_t)target->seen_ms, "noted_ms", first_noted_ms, "date_ms",
+                                          (json_int_t)target->date_ms, "entry", target->entry));
 }
 
 /* Always dropping the oldest target would leave a name that moves every hour without an allowed one. So

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The history of a document's moving names, as JSON text. Each name has its oldest target first:
  *
- *     {"latest": [{"version": "1.0.0", "noted_ms": 1700000000000, "date_ms": 0, "entry": "..."}, ...]}
+ *     {"latest": [{"version": "1.0.0", "noted_ms": 1700000000000, "seen_ms": 1699999940000, "date_ms": 0,
+ *                  "entry": "..."}, ...]}
  *
  * Threads: any; everything here is pure. */
 #ifndef REGISTRY_TARGET_HISTORY_H

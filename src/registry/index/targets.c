@@ -61,6 +61,7 @@ struct target_note {
     struct work work;
     struct source *copy;
     struct cooldown_rule rule;
+    int64_t checked_ms;
     const char *history;
     json_t *args; /* of the write that replaces the copy; on_noted adds the new history to them */
     void (*done)(void *arg);
@@ -75,9 +76,12 @@ static void note_run(struct work *work)
     struct targets found = { .list = list };
     struct why why;
 
-    if (n->copy->outcome.err == OK &&
-        reader_targets(n->copy, list, TARGET_NAMES_MAX, &found.count, &why) == OK)
-        n->history = target_history_add(&n->copy->arena, n->history, found, &n->rule, clock_wall_ms());
+    if (n->copy->outcome.err != OK ||
+        reader_targets(n->copy, list, TARGET_NAMES_MAX, &found.count, &why) != OK)
+        return;
+    for (unsigned i = 0; i < found.count; i++)
+        list[i].seen_ms = n->checked_ms;
+    n->history = target_history_add(&n->copy->arena, n->history, found, &n->rule, clock_wall_ms());
 }
 
 static void on_noted(struct work *work)
@@ -102,8 +106,8 @@ static void on_copy_read(struct source *copy, void *note)
                        on_noted);
 }
 
-void targets_note(struct worker *w, const struct repo *proxy, const struct document *d, json_t *args,
-                  void (*done)(void *arg), void *arg)
+void targets_note(struct worker *w, const struct repo *proxy, const struct document *d, int64_t checked_ms,
+                  json_t *args, void (*done)(void *arg), void *arg)
 {
     char hex[65];
     bool has_copy = copy_digest(w, proxy, d->path, hex);
@@ -120,7 +124,9 @@ void targets_note(struct worker *w, const struct repo *proxy, const struct docum
     struct policy_view *policy = policy_view_get(w->registry, proxy, d->package);
     struct target_note *n = calloc(1, sizeof *n);
     check(n != NULL);
-    *n = (struct target_note){ .rule = policy->rule, .args = args, .done = done, .arg = arg };
+    *n = (struct target_note){
+        .rule = policy->rule, .checked_ms = checked_ms, .args = args, .done = done, .arg = arg
+    };
     policy_view_release(policy);
     source_read_bare(w, proxy, d, on_copy_read, n);
 }

@@ -338,8 +338,10 @@ void flight_land(struct flight *f)
         (void)served_entry_attach(f->worker, flight_repo(f), f->order.file.package, &f->facts, args);
     }
     land_prepare(f, "artifact.cache", args);
+    /* If upstream tells when the document changed, its names moved no later. */
+    int64_t checked_ms = clock_earlier(f->record.checked_ms, f->released_ms);
     if (f->document.kind->targets && flight_repo(f))
-        targets_note(f->worker, flight_repo(f), &f->document, args, land_propose, f);
+        targets_note(f->worker, flight_repo(f), &f->document, checked_ms, args, land_propose, f);
     else
         land_propose(f);
 }

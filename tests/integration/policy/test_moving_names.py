@@ -38,6 +38,26 @@ def test_a_name_advances_as_its_targets_leave_the_cooldown(bench, kind, in_group
     assert "waiting" not in explain(bench, url=name.url())
 
 
+@pytest.mark.parametrize("first_days", [30, 1])
+@pytest.mark.parametrize("kind", [ImageTag, IndexTag])
+def test_a_moved_tag_is_no_older_than_the_last_check_of_its_earlier_image(bench, kind, first_days):
+    name = kind(bench)
+    first = name.publish(first_days)
+    if first_days > 7:
+        assert name.resolve() == first
+    else:
+        name.get(status=403)
+    backdated = name.publish(20)
+    bench.up.headers.clear()  # Like Docker Hub, the upstream does not tell when the tag moved.
+    if first_days > 7:
+        assert name.resolve() == first
+    else:
+        name.get(status=403)
+    bench.admin.must("POST", f"/repositories/{name.proxy}/cooldown/unblock",
+                     {"artifact": name.package, "version": backdated})
+    assert name.resolve() == backdated
+
+
 @pytest.mark.parametrize("kind", ALL)
 def test_a_target_that_was_rolled_back_does_not_return(bench, kind):
     name = kind(bench)

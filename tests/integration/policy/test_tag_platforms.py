@@ -62,6 +62,7 @@ def test_an_outage_does_not_go_back_beyond_an_unblocked_fix(tag, later_images):
 
 def test_an_unblocked_fix_that_is_cached_needs_no_pull_before_the_outage(tag):
     tag.push(0)
+    del tag.up.headers["v2/a/web/manifests/1"]["Last-Modified"]  # The proxy now fetches a platform.
     assert tag.pull("amd64") == 0
     tag.unblock(1)
     tag.set_down(True)
