@@ -79,6 +79,13 @@ function refusalText({reason, blocked_until: end}) {
 
 // --- the tab Blocked: blocks ---
 
+// What a block reaches under other names.
+function partsText({images, binaries}) {
+  if (images) return t('block.images', {names: images.join(', ')});
+  if (!binaries) return '';
+  return binaries.length ? t('block.binaries', {names: binaries.join(', ')}) : t('block.source');
+}
+
 async function newBlock(reader) {
   const formats = (await get('/repository-types')).types.filter((type) => !/-(proxy|group)$/.test(type));
   const fields = [
@@ -94,8 +101,11 @@ async function newBlock(reader) {
     const block = await call('POST', '/blocks', {[key]: what, ...rest});
     const versions = block.versions === '*' ? t('block.all versions') : block.versions;
     tell(
-        block.package ? t('block.understood', {name: block.package, versions, n: block.matches}) :
-                        t('saved'));
+        block.package ?
+            [t('block.understood', {name: block.package, versions, n: block.matches}), partsText(block)]
+                .join(' ')
+                .trim() :
+            t('saved'));
     await reader.reload();
   });
 }
@@ -103,6 +113,8 @@ async function newBlock(reader) {
 const blockRow = (reader, sourceTag) => (item) => {
   const name = item.package ?? item.digest ?? item.upstream;
   const remove = () => reader.send('DELETE', `/blocks/${item.id}`);
+  const widen = () => reader.send('PUT', `/blocks/${item.id}`, {widen: true});
+  const parts = item.images ?? item.binaries ?? [];
   return row(
       badge(item.format),
       subject(
@@ -112,6 +124,9 @@ const blockRow = (reader, sourceTag) => (item) => {
       item.released && tag(t('block.released', {names: item.released.join(', ')}), 'bad'),
       item.problem ? tag(t('block.problem'), 'bad', item.problem) :
                      item.package && tag(t('block.matches', {n: item.matches})),
+      parts.length > 0 && tag(t('block.parts', {n: parts.length}), '', partsText(item)),
+      item.narrow && tag(t('block.narrow'), 'warn', t('block.about narrow')),
+      item.narrow && mayChange(reader) && action(t('block.widen'), widen, {kind: 'quiet'}),
       mayChange(reader) &&
           carefully(
               t('remove block'), t('ask.remove block', {name}), remove,

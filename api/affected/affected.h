@@ -33,7 +33,8 @@ struct affected_gaps {
     int64_t dropped, dropped_images;
     int64_t hosted_downloads;
     int64_t oldest_scan_ms;
-    bool has_layer; /* a digest is that of an image's layer */
+    bool lacks_sources; /* source_packages_are_missing */
+    bool has_layer;     /* a digest is that of an image's layer */
     json_t *unchecked_families, *scanned_families;
     json_t *ids_without_cve; /* of findings in scans */
     json_t *hosted_repos, *unseen_names;

@@ -57,6 +57,10 @@ static void name_gaps(struct affected *f)
                 names_text(f, f->gaps.unseen_names));
     if (is_empty && !f->problems && json_object_size(f->named) && json_object_size(f->gaps.other_versions))
         gap_add(f, "versions", "only other versions were seen: %s", names_text(f, f->gaps.other_versions));
+    if (f->gaps.lacks_sources)
+        gap_add(f, "names",
+                "the source packages of binaries from before the upgrade to 0.9.0; query those binaries by "
+                "their own names");
     if (json_object_size(f->gaps.odd_versions))
         gap_add(
             f, "odd_versions",

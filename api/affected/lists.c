@@ -24,9 +24,12 @@
 #include "api/internal.h"
 #include "pantera/base/json.h"
 #include "pantera/meta/artifacts/package.h"
+#include "pantera/meta/artifacts/source_package.h"
+#include "pantera/meta/policy/block_part.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/policy/range.h"
 #include "pantera/meta/repositories/image_type.h"
+#include "pantera/meta/upgrade.h"
 #include "pantera/registry/offer.h"
 #include "pantera/registry/reach.h"
 #include "pantera/meta/policy/third_party.h"
@@ -104,7 +107,14 @@ struct package_search {
     bool is_named;   /* false: only an advisory names it, and advisories describe public registries */
     bool is_synonym; /* of the name that was asked for, so hosted namesakes are other packages */
     bool is_seen;
+    const struct binary_package *binary; /* of the source package that was asked for; or NULL */
 };
+
+/* Another repository can have a package of that name and version from another source. */
+static bool is_other_binary(const struct package_search *s, int64_t repo_id, const char *version)
+{
+    return s->binary && (s->binary->repo_id != repo_id || strcmp(s->binary->version, version) != 0);
+}
 
 /* An advisory can be about one registry. */
 static bool proxy_is_meant(const struct package_search *s, int64_t proxy_id)
@@ -112,7 +122,7 @@ static bool proxy_is_meant(const struct package_search *s, int64_t proxy_id)
     const struct findings *all = &s->affected->findings;
 
     for (unsigned i = 0; !s->is_named && i < all->count; i++)
-        if (strcmp(all->items[i].key, s->wanted.key) == 0 &&
+        if ((s->binary || strcmp(all->items[i].key, s->wanted.key) == 0) &&
             finding_fits_proxy(s->affected->reader, &all->items[i], proxy_id))
             return true;
     return s->is_named;
@@ -129,7 +139,7 @@ static void on_stored(const struct package_stored *stored, void *arg)
 
     if (!repo)
         repo = readable_group(f, stored);
-    if (!repo || !version)
+    if (!repo || !version || is_other_binary(s, stored->repo_id, version))
         return;
     bool is_third_party = repository_is_third_party(f->reader, stored->repo_id, stored->type);
     if (s->is_synonym && !is_third_party)
@@ -159,7 +169,7 @@ static void on_downloaded(const struct downloaded_version *v, void *arg)
     const struct search_repo *repo = job_readable_repo(f->job, v->repo_id, v->path, v->name);
     bool is_namesake = !s->is_named && !v->is_proxied;
 
-    if (!repo && !f->sees_all_repos)
+    if ((!repo && !f->sees_all_repos) || is_other_binary(s, v->repo_id, v->version))
         return;
     if (s->is_synonym && !v->is_proxied && repo) /* A deleted repository may have been a third-party one. */
         return;
@@ -223,6 +233,50 @@ static void synonym_search(struct package_search *s)
     s->is_seen = other.is_seen;
 }
 
+/* True if the question has this version under the binary's own name too. */
+static bool binary_is_asked(const struct package_search *source, const struct binary_package *binary)
+{
+    const struct affected *f = source->affected;
+    const char *key = arena_printf(f->arena, "%s:%s", source->wanted.kind, binary->key);
+    const char *range = json_string_at(json_object_get(f->packages, key), "versions");
+
+    return range && range_affects(type_rules(source->wanted.kind), range, binary->version);
+}
+
+static void on_binary(const struct binary_package *binary, void *arg)
+{
+    struct package_search *source = arg, s = *source;
+    struct affected *f = s.affected;
+
+    if (!range_affects(type_rules(s.wanted.kind), s.wanted.versions, binary->source_version)) {
+        if (f->sees_all_repos)
+            json_object_set_new(f->gaps.other_versions, binary->source_version, json_null());
+        return;
+    }
+    if (binary_is_asked(source, binary))
+        return;
+    s.binary = binary;
+    s.wanted.package = s.wanted.key = binary->key;
+    s.wanted.versions = binary->version;
+    package_find(f->reader, f->arena, s.wanted.kind, binary->key, on_stored, &s);
+    if (f->sees_downloads)
+        downloaded_versions_each(f->reader, s.wanted.kind, binary->key, binary->version, on_downloaded, &s);
+    source->is_seen = s.is_seen;
+}
+
+/* Distributions name their advisories after the source package. */
+static void binaries_search(struct package_search *s)
+{
+    struct affected *f = s->affected;
+
+    if (!block_source_kind(f->arena, s->wanted.kind))
+        return;
+    int64_t upgraded_ms = meta_upgraded_ms(f->reader);
+    if (upgraded_ms && !f->gaps.lacks_sources)
+        f->gaps.lacks_sources = source_packages_are_missing(f->reader, s->wanted.kind, upgraded_ms);
+    binaries_each(f->reader, s->wanted.kind, s->wanted.key, on_binary, s);
+}
+
 static void package_search(struct affected *f, const char *key, const json_t *package)
 {
     struct package_search s = { .affected = f,
@@ -238,6 +292,7 @@ static void package_search(struct affected *f, const char *key, const json_t *pa
     json_object_clear(f->gaps.other_versions);
     name_search(&s);
     synonym_search(&s);
+    binaries_search(&s);
     if (f->workloads && s.is_named) {
         workload_search_label(f->workloads, item_new(NULL, wanted->package, NULL));
         s.is_seen |= workload_search_package(f->workloads, wanted);

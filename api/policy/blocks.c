@@ -14,11 +14,13 @@
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/package.h"
-#include "pantera/meta/policy/block.h"
+#include "pantera/meta/artifacts/source_package.h"
+#include "pantera/meta/policy/block_part.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/policy/exception.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/policy/range.h"
+#include "pantera/meta/repositories/image_type.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/policy/third_party.h"
 
@@ -138,6 +140,54 @@ static enum err name_check(struct http_request *req, const char *format, const c
     return k.found ? OK : e;
 }
 
+struct binary_names {
+    struct http_request *req;
+    const struct block *block;
+    json_t *names;
+};
+
+static void on_binary(const struct binary_package *binary, void *arg)
+{
+    const struct binary_names *found = arg;
+    const struct block *b = found->block;
+
+    if (binary->repo && may_repo(principal_of(found->req), binary->repo, REPO_READ) &&
+        !block_exempts(b, binary->repo_id) && strcmp(binary->key, b->key) != 0 &&
+        range_blocks(type_rules(b->kind), b->versions, binary->source_version) &&
+        !json_has_text(found->names, binary->key))
+        json_array_append_new(found->names, json_string(binary->key));
+}
+
+/* Adds what the block reaches under other names: `images` or `binaries`. */
+static void parts_describe(struct http_request *req, const struct block *b, struct block_parts parts,
+                           json_t *item)
+{
+    if (!parts.count)
+        return;
+    json_t *names = json_array();
+    bool has_images = strcmp(parts.list->kind, BLOCK_DIGEST) == 0;
+
+    if (!has_images)
+        binaries_each(worker_of(req)->reader, b->kind, b->key, on_binary,
+                      &(struct binary_names){ req, b, names });
+    for (unsigned i = 0; has_images && i < parts.count; i++) {
+        const char *digest = arena_printf(&req->arena, "sha256:%s", parts.list[i].key);
+        if (!json_has_text(names, digest))
+            json_array_append_new(names, json_string(digest));
+    }
+    json_object_set_new(item, has_images ? "images" : "binaries", names);
+}
+
+/* A tag that no repository has leaves its image open, as in NAME:TAG@DIGEST. */
+static void unknown_image_warn(struct http_request *req, const struct block *b, struct block_parts parts)
+{
+    bool names_tag = type_has_images(b->kind) && strcmp(b->versions, "*") != 0 && !strchr(b->versions, ':');
+
+    if (names_tag && !parts.count)
+        reply_warn(req, "no repository has stored that tag, so its image is unknown and can still be pulled "
+                        "by digest; if you know the digest, block it too");
+}
+
 /* Adds how many versions in the caller's repositories a block of a package matches, and why it does not
  * work if that is so. */
 static json_t *with_effect(struct http_request *req, const struct block *b, json_t *item)
@@ -146,6 +196,10 @@ static json_t *with_effect(struct http_request *req, const struct block *b, json
     struct why why;
 
     json_object_set_new(item, "matches", json_integer((json_int_t)json_object_size(m.versions)));
+    if (!b->by || !strchr(b->by, ':'))
+        parts_describe(req, b, block_parts_of(worker_of(req)->reader, &req->arena, b), item);
+    if (block_is_narrow(worker_of(req)->reader, &req->arena, b))
+        json_object_set_new(item, "narrow", json_true());
     if (json_array_size(m.released))
         json_object_set(item, "released", m.released);
     if (block_check(&req->arena, b, &why) || name_check(req, b->kind, b->package, true, &why) ||
@@ -186,23 +240,6 @@ static json_t *block_json(struct http_request *req, const struct block_row *row,
     return package ? with_effect(req, b, item) : item;
 }
 
-void blocks_get(struct http_request *req)
-{
-    struct page page;
-    struct block_row *rows;
-    unsigned count;
-    int64_t total, now = clock_wall_ms();
-    json_t *items = json_array();
-
-    api_page(req, 20, &page);
-    block_list(worker_of(req)->reader, &req->arena, 0, query_get(&req->arena, req->query, "search"),
-               !json_is_false(json_object_get(req->call->query, "feeds")), page.page * page.size, page.size,
-               &rows, &count, &total);
-    for (unsigned i = 0; i < count; i++)
-        json_array_append_new(items, block_json(req, &rows[i], now));
-    reply_json(req, 200, api_page_json(&page, items, total));
-}
-
 /* A new reference, or NULL. */
 static json_t *block_by_id(struct http_request *req, int64_t id)
 {
@@ -213,6 +250,38 @@ static json_t *block_by_id(struct http_request *req, int64_t id)
     if (id > 0)
         block_list(worker_of(req)->reader, &req->arena, id, NULL, true, 0, 1, &rows, &count, &total);
     return count ? block_json(req, &rows[0], clock_wall_ms()) : NULL;
+}
+
+static void narrow_blocks_reply(struct http_request *req, const struct page *page)
+{
+    const json_t *ids = blocks_narrow(worker_of(req)->reader, &req->arena);
+    int64_t total = (int64_t)json_array_size(ids), first = page->page * page->size;
+    json_t *items = json_array();
+
+    for (int64_t i = first; i < total && i < first + page->size; i++)
+        json_array_append_new(items, block_by_id(req, json_integer_value(json_array_get(ids, (size_t)i))));
+    reply_json(req, 200, api_page_json(page, items, total));
+}
+
+void blocks_get(struct http_request *req)
+{
+    struct page page;
+    struct block_row *rows;
+    unsigned count;
+    int64_t total, now = clock_wall_ms();
+
+    api_page(req, 20, &page);
+    if (json_flag_at(req->call->query, "narrow")) {
+        narrow_blocks_reply(req, &page);
+        return;
+    }
+    json_t *items = json_array();
+    block_list(worker_of(req)->reader, &req->arena, 0, query_get(&req->arena, req->query, "search"),
+               !json_is_false(json_object_get(req->call->query, "feeds")), page.page * page.size, page.size,
+               &rows, &count, &total);
+    for (unsigned i = 0; i < count; i++)
+        json_array_append_new(items, block_json(req, &rows[i], now));
+    reply_json(req, 200, api_page_json(&page, items, total));
 }
 
 void blocks_get_one(struct http_request *req)
@@ -331,6 +400,9 @@ static bool effect_check(struct http_request *req, const json_t *args)
     req->call->preview = json_in(&req->arena, json_pack("{s:s, s:s, s:s, s:I}", "format", s.kind, "package",
                                                         s.package, "versions", s.versions, "matches",
                                                         (json_int_t)json_object_size(m.versions)));
+    const struct block_parts parts = block_parts_find(worker_of(req)->reader, &req->arena, &b);
+    parts_describe(req, &b, parts, req->call->preview);
+    unknown_image_warn(req, &b, parts);
     return true;
 }
 

@@ -11,7 +11,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/config_object.h"
-#include "pantera/meta/policy/block.h"
+#include "pantera/meta/policy/block_part.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/policy/range.h"
 #include "pantera/meta/policy/third_party.h"
@@ -98,6 +98,7 @@ unsigned version_blocks(struct http_request *req, const struct repo *repo, const
                               .is_third_party = config_is_third_party(repo->type, repo->settings) };
 
     blocks_of_package(worker_of(req)->reader, repo->type, key, s.is_third_party, on_block, &s);
+    blocks_of_binaries(worker_of(req)->reader, repo->id, repo->type, key, on_block, &s);
     *ret = s.found;
     return s.count;
 }

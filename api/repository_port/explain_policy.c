@@ -18,7 +18,7 @@
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/policy/advisory_rule.h"
-#include "pantera/meta/policy/block.h"
+#include "pantera/meta/policy/block_part.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/pins.h"
@@ -218,6 +218,7 @@ static void package_explain(struct inquiry *q, const char *key)
     bool is_third_party = config_is_third_party(q->member->type, q->member->settings);
 
     blocks_of_package(r, q->member->type, key, is_third_party, on_block, q);
+    blocks_of_binaries(r, q->member->id, q->member->type, key, on_block, q);
     struct advisory_rule rule = advisory_rule_read(q->member->id, q->member->type, q->member->settings);
     struct advisory_refusals refusals = advisory_refusals_of(r, a, &rule, key);
     for (unsigned i = 0; i < refusals.count && i < STEPS_MAX; i++) {

@@ -45,6 +45,24 @@ int cli_block_list(struct cli *cli, int argc, char **argv)
                                            NULL });
 }
 
+/* Says what the block reaches under other names. */
+static void parts_say(struct cli *cli, const json_t *block)
+{
+    const json_t *binaries = json_object_get(block, "binaries"), *name;
+    struct strbuf names = strbuf_in(&cli->arena);
+    size_t i;
+
+    json_array_foreach (binaries ? binaries : json_object_get(block, "images"), i, name)
+        strbuf_printf(&names, "%s%s", i ? ", " : "", json_string_value(name));
+    char *text = arena_strdup(&cli->arena, names.text);
+    cli_tame(text);
+    if (binaries)
+        printf("It also covers everything that was built from the source package of that name%s%s.\n",
+               *text ? ", such as " : "", text);
+    else if (*text)
+        printf("It also covers these images, under any name or tag: %s\n", text);
+}
+
 /* Says how the server understood the block. */
 static void understood(struct cli *cli, const json_t *block)
 {
@@ -63,6 +81,7 @@ static void understood(struct cli *cli, const json_t *block)
             printf("Block %lld: ", (long long)json_integer_value(id));
         printf("%s%s. It matches %lld stored version%s.\n", id ? "" : "Would block ", what,
                (long long)json_integer_value(matches), json_integer_value(matches) == 1 ? "" : "s");
+        parts_say(cli, block);
     } else if (!id) {
         puts("The block is valid.");
     } else {
@@ -154,7 +173,8 @@ static int list_block(struct cli *cli)
         cli_print_json(blocks);
     } else {
         json_array_foreach (blocks, i, block)
-            if (is_dry_run || json_integer_value(json_object_get(block, "matches")))
+            if (is_dry_run || json_integer_value(json_object_get(block, "matches")) ||
+                json_object_get(block, "images") || json_array_size(json_object_get(block, "binaries")))
                 understood(cli, block);
         printf("Lines %s: %zu. Lines that could not be parsed: %u.\n",
                is_dry_run ? "that would be blocked" : "blocked", json_array_size(blocks), list.problems);
@@ -192,6 +212,23 @@ int cli_block_add(struct cli *cli, int argc, char **argv)
     json_t *block = json_in(&cli->arena, cli_must(cli, "POST", blocks_path(cli), body, &code));
     if (block)
         understood(cli, block);
+    return code;
+}
+
+int cli_block_widen(struct cli *cli, int argc, char **argv)
+{
+    const char *path = arena_printf(&cli->arena, "/blocks/%s", cli_escape(cli, argv[0]));
+    int code;
+
+    json_decref(cli_must(cli, "PUT", path, json_pack("{s:b}", "widen", true), &code));
+    const json_t *block =
+        code == CLI_OK ? json_in(&cli->arena, cli_must(cli, "GET", path, NULL, &code)) : NULL;
+    if (!block)
+        return code;
+    if (cli->json || json_object_get(block, "images") || json_object_get(block, "binaries"))
+        understood(cli, block);
+    else
+        puts("Nothing changed, because this block names neither a stored tag nor a source package.");
     return code;
 }
 

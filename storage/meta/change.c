@@ -47,6 +47,7 @@ static const struct watched {
     { "repo_key", GEN_REPO, WHOLE },
     { "index_queue", GEN_QUEUE, FIRST_INT },
     { "cooldown_seen", GEN_COOLDOWN, INT_AND_TEXT },
+    { "source_package", GEN_COOLDOWN, INT_AND_TEXT },
     { "auth_provider", GEN_POLICY, WHOLE },
     { "last_sign_in", GEN_USER, FIRST_TEXT },
     { "kept_sign_in_deadline", GEN_USER, FIRST_TEXT },
@@ -190,6 +191,18 @@ static void hold_exception(struct meta *m, sqlite3_changeset_iter *change, int o
         gen_hold(&m->held, GEN_REPO, 0);
 }
 
+/* Binaries follow all blocks of their format, which include those of "FORMAT-source" (block_part.h). */
+static void hold_block_kind(struct meta *m, const char *kind)
+{
+    char format[32];
+
+    gen_hold(&m->held, GEN_BLOCK, gen_block_hash(kind, ""));
+    if (!strchr(kind, '-'))
+        return;
+    snprintf(format, sizeof format, "%.*s", (int)strcspn(kind, "-"), kind);
+    gen_hold(&m->held, GEN_BLOCK, gen_block_hash(format, ""));
+}
+
 static void hold(struct meta *m, const struct watched *w, sqlite3_changeset_iter *change, int op)
 {
     uint64_t hash = 0;
@@ -204,7 +217,7 @@ static void hold(struct meta *m, const struct watched *w, sqlite3_changeset_iter
         hash = gen_artifact_hash(sqlite3_value_int64(first), text_of(key_value(change, op, 1)));
     else if (w->shape == TWO_TEXTS) {
         hash = gen_block_hash(text_of(first), text_of(key_value(change, op, 1)));
-        gen_hold(&m->held, w->kind, gen_block_hash(text_of(first), ""));
+        hold_block_kind(m, text_of(first));
     }
     gen_hold(&m->held, w->kind, hash);
     if (w->kind == GEN_ARTIFACT) {

@@ -17,6 +17,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/audit/webhook.h"
 #include "pantera/meta/secret.h"
+#include "storage/meta/artifacts/objects.h"
 #include "storage/meta/internal.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/policy/campaign.h"
@@ -99,13 +100,17 @@ static const char *tag_make(const struct txn *t, struct arena *a, const char *st
     return arena_printf(a, "\"%s\"", hex);
 }
 
-/* A kind has one statement for all schemas, so that statement cannot select a block's campaigns. */
+/* A kind has one statement for all schemas, so that statement cannot select a block's campaigns. Its
+ * parts count too, because a change that keeps the state is dropped. */
 static const char *state_complete(struct txn *t, struct arena *a, const struct config_object *object,
                                   const char *state)
 {
     if (strcmp(object->kind, "block") != 0)
         return state;
-    json_t *campaigns = block_campaigns(t, a, strtoll(object->name, NULL, 10));
+    int64_t id = strtoll(object->name, NULL, 10), parts = block_parts_count(t, id);
+    json_t *campaigns = block_campaigns(t, a, id);
+    if (parts)
+        state = json_text(a, json_pack("[s, I]", state, (json_int_t)parts));
     return json_array_size(campaigns) ? json_text(a, json_pack("[s, O]", state, campaigns)) : state;
 }
 

@@ -169,7 +169,8 @@ def test_an_image_that_is_withdrawn_during_its_cooldown(history):
 
 
 def test_a_move_costs_the_index_and_the_platforms_in_use(history):
-    for step, downloads in [(history.rebuild, 2), (history.wait, 1)] * 2:
+    """The tag's Last-Modified dates the index, so the platforms are fetched only when clients get it."""
+    for step, downloads in [(history.rebuild, 1), (history.wait, 2)] * 2:
         for side in history.sides:
             side.up.log.clear()
         step()

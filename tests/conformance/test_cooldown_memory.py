@@ -49,6 +49,26 @@ def test_a_served_version_stays_until_its_successor_is_allowed(story):
     assert story.download(story.group, "1.0.0").body == story.contents["1.0.0"]  # for lock files
 
 
+@replacing_formats
+def test_a_served_version_returns_when_its_successor_is_blocked(place, kind, story):
+    keys = {"signature": "own"} if kind.passes_signature else {}
+    story.proxy = place.proxy_of(kind, [story.relay.remote(kind, story.hosted)], **keys)  # no cooldown
+    story.group = place.repository(kind, "-group", members=[story.proxy])
+    story.publish("1.0.0")
+    story.assert_offers("1.0.0")
+    story.publish("1.1.0")
+    story.remove("1.0.0")
+    story.assert_offers("1.1.0")
+
+    block = {"reason": "steals tokens", "exempt": [story.hosted], **kind.blocked(story.name, "1.1.0")}
+    number = story.admin.must("POST", "/blocks", block)["id"]
+    try:
+        story.assert_offers("1.0.0")
+    finally:
+        story.admin.must("DELETE", f"/blocks/{number}")
+    story.assert_offers("1.1.0")
+
+
 @pytest.mark.long
 @replacing_formats
 def test_a_blocked_or_deleted_copy_is_not_listed(story):

@@ -166,6 +166,7 @@ struct upload {
     const char *package; /* its name as folder and for the policy */
     /* With an `entry` it gets into the package's list of releases. released_ms is set. */
     struct release release;
+    const char *source;   /* its source package (meta/artifacts/source_package.h), or NULL */
     const char *document; /* the path of the document that publish.document changes; NULL: none */
     const char *omitted;  /* of an import: what was left out and why, or NULL */
     void *format;         /* the format's own data for its other functions */

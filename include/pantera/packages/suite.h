@@ -144,6 +144,7 @@ struct suite_entry {
     const char *damage;            /* why clients cannot read the entry; or NULL. If set, nothing else is. */
     const char *package, *version; /* as the entry's fields give them, with the epoch */
     const char *key;               /* unique in the index */
+    const char *source;            /* its source package (meta/artifacts/source_package.h), or NULL */
     struct suite_download *downloads;
     unsigned download_count; /* at least one if the index has no dates */
     int64_t released_ms;     /* 0: the index has no dates */

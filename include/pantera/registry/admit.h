@@ -31,7 +31,8 @@ enum entry_check {
 struct index_entry {
     const char *package; /* only in a catalog */
     const char *version;
-    const char *unit; /* what has one owner, if that is not the version: a wheel, or a platform's build */
+    const char *source; /* in a catalog: its source package (meta/artifacts/source_package.h), or NULL */
+    const char *unit;   /* what has one owner, if that is not the version: a wheel, or a platform's build */
     /* Of the entry's file, or NULL. In a catalog, the path may begin at any folder above the index. */
     const char *path;
     const struct digest_values *digests;

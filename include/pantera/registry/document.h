@@ -453,8 +453,9 @@ struct file_facts {
     /* The identity of the file, in the format's canonical spelling. Read only with
      * file_want.named_by_index. */
     const char *package, *version;
-    const char *entry; /* the file's entry, in a form that `compose` can list again (recall.h); or NULL */
-    const char *scope; /* set by the registry: which index has that entry */
+    const char *source; /* its source package (meta/artifacts/source_package.h), or NULL */
+    const char *entry;  /* the file's entry, in a form that `compose` can list again (recall.h); or NULL */
+    const char *scope;  /* set by the registry: which index has that entry */
     /* For file_want.owned_by_package. It also counts if `locate` returns NOT_FOUND. */
     enum package_presence presence;
     /* Further documents to read, if this one only points to them; or NULL. `locate` is called with each in

@@ -16,5 +16,7 @@ struct commit;
 /* Reads the request's headers. *ret belongs to the arena; it is NULL if the request names no origin. */
 enum err origin_read(const struct http_request *req, struct arena *a, json_t **ret, struct why *why);
 void commit_origin(struct commit *c, const json_t *origin); /* NULL changes nothing */
+/* Records the source package of a version (meta/artifacts/source_package.h). NULL changes nothing. */
+void commit_built_from(struct commit *c, const char *package, const char *version, const char *source);
 
 #endif

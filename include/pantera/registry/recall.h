@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeps a version listed while its successor is in cooldown, even if upstream has dropped it.
- * What:      `locate` returns a file's entry (file_facts.entry), and a proxy with a cooldown stores it with
+/* Keeps a version listed while its successor is blocked or in cooldown, even if upstream has dropped it.
+ * What:      `locate` returns a file's entry (file_facts.entry), and a proxy stores it with
  *            the file. index_admit notes the verdict on each of upstream's versions, and `compose` then adds
  *            the entries that recall_next returns.
  * Not for:   registries whose versions are permanent. They remove one only if it is broken or harmful.
  * Rule:      a stored file is recalled if the policy allows it, and if the next version that upstream lists
- *            is in cooldown. That can be the same version with other bytes. Blocked versions do not count.
+ *            is blocked or in cooldown. That can be the same version with other bytes.
  * Threads:   for `compose`. All functions accept NULL, which a source without such files has. */
 #ifndef PANTERA_RECALL_H
 #define PANTERA_RECALL_H

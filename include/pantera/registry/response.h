@@ -12,6 +12,9 @@
 
 #include "pantera/registry/document.h"
 
+/* What the index of a package says about malware. */
+enum quarantine { QUARANTINE_UNTOLD, QUARANTINE_OFF, QUARANTINE_ON, QUARANTINE_STATES };
+
 struct response {
     const char *path, *package;  /* as in struct document; `package` is NULL for a file */
     struct document_source body; /* a file has no `kind`; its size is 0 while the length is unknown */
@@ -25,6 +28,7 @@ struct response {
     /* For label.h: what a file must be. NULL: its label is not compared. */
     const char *wanted_package, *wanted_version;
     bool has_checksum; /* Upstream's own checksum will show any damage, so only the label matters. */
+    enum quarantine *ret_quarantine; /* For an index, `validate` can set it. */
 };
 
 #endif

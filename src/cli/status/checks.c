@@ -372,6 +372,7 @@ const struct status_check status_checks[] = {
     { "backups", backups_evaluate, "There is a recent backup" },
     { "jobs", jobs_evaluate, "No job or periodic task is failing" },
     { "advisories", advisories_evaluate, "No feed is failing" },
+    { "blocks", blocks_evaluate, "No block needs to be widened" },
     { "webhooks", webhooks_evaluate, "No webhook is failing" },
     { "directory", directory_evaluate, "No reported LDAP sync failures" },
     { "scim", scim_evaluate, "SCIM has a valid token, and covers all linked users" },

@@ -33,6 +33,7 @@ const json_t *status_get(struct status_run *run, const char *path);
 json_t *status_metric(struct status_run *run, const char *name, const char *label);
 
 /* Checks that have a file of their own. */
+void blocks_evaluate(struct status_run *run);
 void encryption_evaluate(struct status_run *run);
 void tokens_evaluate(struct status_run *run);
 

@@ -15,6 +15,7 @@ const struct notation apk_notation = {
     .detail_mark = '-',
     .signs = { { "~", SIGN_PREFIX }, { "=~", SIGN_PREFIX }, { "~=", SIGN_PREFIX } },
     .lowest = "_alpha",
+    .has_sources = true,
 };
 
 /* A word that begins with '!' is a conflict. Names can have a colon, as in "so:libz.so.1". */

@@ -11,7 +11,7 @@
 #include "src/formats/apk/apk.h"
 
 struct entry_fields {
-    const char *checksum, *name, *version, *architecture, *size;
+    const char *checksum, *name, *version, *architecture, *size, *origin;
 };
 
 /* NULL: we only pass this field on. */
@@ -23,6 +23,7 @@ static const char **field_of(struct entry_fields *f, char letter)
     case 'V': return &f->version;
     case 'A': return &f->architecture;
     case 'S': return &f->size;
+    case 'o': return &f->origin;
     default: return NULL;
     }
 }
@@ -104,6 +105,7 @@ bool apk_entry_next(struct arena *a, const char *place, const char **at, struct 
     *ret = (struct suite_entry){ .package = f.name,
                                  .version = f.version,
                                  .key = arena_printf(a, "%s %s", f.name, f.version),
+                                 .source = arena_printf(a, "%s %s", f.origin ? f.origin : f.name, f.version),
                                  .downloads = download,
                                  .download_count = 1,
                                  .text = begin,

@@ -259,6 +259,8 @@ static enum err package_inspect(struct upload *u, int fd, struct why *why)
         return e;
     u->package = c.values[NAME].text;
     u->release.version = c.values[VERSION].text;
+    const char *origin = c.values[ORIGIN].length ? c.values[ORIGIN].text : u->package;
+    u->source = arena_printf(&u->arena, "%s %s", origin, u->release.version);
     u->release.variant = place;
     u->release.summary = c.values[SUMMARY].length ? c.values[SUMMARY].text : NULL;
     upload_name(u, arena_printf(&u->arena, "%s/%s-%s.apk", place, u->package, u->release.version),

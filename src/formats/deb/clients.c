@@ -17,6 +17,7 @@ const struct notation deb_notation = {
     .signs = { { "<<", SIGN_LESS }, { ">>", SIGN_MORE } },
     .lowest = "~",
     .enclosures = "()",
+    .has_sources = true,
 };
 
 /* Debian Policy, section 7.1: one field with commas. The first line of Description is the summary. */

@@ -192,6 +192,7 @@ static enum err binary_describe(struct upload *u, const char *control, struct wh
                     architecture ? architecture : "");
     upload_name(u, arena_printf(a, "%s_%s.deb", deb_file_stem(u), architecture),
                 "application/vnd.debian.binary-package");
+    u->source = deb_source_package(a, field(a, control, "Source"), u->package, u->release.version);
     hex_encode(u->digests->md5, 16, md5);
     hex_encode(u->digests->sha256, 32, sha256);
     deb_entry(u, architecture,

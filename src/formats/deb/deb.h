@@ -109,6 +109,9 @@ bool deb_is_relation_field(const char *name, size_t length); /* Depends and its 
 bool deb_relations_valid(const char *value);                 /* apt can read such a field's value */
 const char *deb_strip_provides(struct arena *a, const char *text, size_t size,
                                const struct suite_names *names); /* suite_joint.strip_provides */
+/* The source package (meta/artifacts/source_package.h) of a binary with that field Source, which may be
+ * NULL. */
+const char *deb_source_package(struct arena *a, const char *field, const char *package, const char *version);
 
 /* download.c: answers a GET of a package's file through a proxy or a group. */
 void deb_download(struct http_request *req, const struct repo *repo, const char *path);

@@ -56,6 +56,7 @@ bool deb_relations_valid(const char *value)
 enum field {
     PACKAGE,
     VERSION,
+    SOURCE,
     ARCHITECTURE,
     FILENAME,
     DIRECTORY,
@@ -71,8 +72,8 @@ enum field {
 };
 
 static const char *const field_names[FIELDS] = {
-    "Package", "Version", "Architecture", "Filename",         "Directory",        "Size",  "SHA256",
-    "SHA512",  "SHA1",    "MD5sum",       "Checksums-Sha256", "Checksums-Sha512", "Files",
+    "Package", "Version", "Source", "Architecture", "Filename",         "Directory",        "Size",
+    "SHA256",  "SHA512",  "SHA1",   "MD5sum",       "Checksums-Sha256", "Checksums-Sha512", "Files",
 };
 
 struct stanza {
@@ -171,11 +172,24 @@ static void sources_add(struct arena *a, const struct stanza *s, struct suite_en
                 .size = file.size });
 }
 
+/* Debian Policy §5.6.1: the field is "NAME" or "NAME (VERSION)", and what it leaves out is the binary's. */
+const char *deb_source_package(struct arena *a, const char *field, const char *package, const char *version)
+{
+    if (!field || !*field)
+        return arena_printf(a, "%s %s", package, version);
+    const char *parenthesis = strchr(field, '(');
+    if (parenthesis)
+        version = parenthesis + 1 + strspn(parenthesis + 1, BLANKS);
+    return arena_printf(a, "%.*s %.*s", (int)strcspn(field, BLANKS "("), field,
+                        (int)strcspn(version, BLANKS ")"), version);
+}
+
 static void entry_describe(struct arena *a, const struct stanza *s, struct suite_entry *e)
 {
     e->package = s->values[PACKAGE];
     e->version = s->values[VERSION];
     e->key = arena_printf(a, "%s %s %s", e->package, e->version, first_of(s, ARCHITECTURE, ARCHITECTURE));
+    e->source = deb_source_package(a, s->values[SOURCE], e->package, e->version);
     if (s->values[FILENAME])
         download_add(a, e,
                      &(struct suite_download){ .path = path_clean(s->values[FILENAME]),

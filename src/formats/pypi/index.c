@@ -202,6 +202,9 @@ enum err pypi_validate(const struct response *r, struct why *why)
     if ((response_first(r) != '{' && !has_page_mark(r->text)) ||
         page_open(&page, r->text, r->text_size, r->body.content_type, NULL, why) != OK)
         return response_reject(r, "the response is not a PyPI project page", why);
+    const char *status = project_status(page.head, NULL);
+    if (r->ret_quarantine && r->package)
+        *r->ret_quarantine = status && strcmp(status, "quarantined") == 0 ? QUARANTINE_ON : QUARANTINE_OFF;
     page_close(&page);
     return OK;
 }

@@ -21,6 +21,7 @@ const struct notation rpm_notation = {
     .spare_endings = spare_endings,
     .lowest = "~",
     .enclosures = "()",
+    .has_sources = true,
 };
 
 static const char *tag_text(const struct rpm_header *h, unsigned tag)

@@ -16,7 +16,7 @@
 struct fields {
     struct arena *arena;
     const char *name, *architecture, *epoch, *version, *release;
-    const char *href, *base, *checksum;
+    const char *href, *base, *checksum, *source_rpm;
     long long size, seconds;
     unsigned locations; /* A second one could send dnf to another server. */
 };
@@ -59,6 +59,8 @@ static void on_close(void *arg, const char *path, const char *text)
         f->architecture = arena_strdup(f->arena, text);
     else if (strcmp(path, "package/checksum") == 0)
         f->checksum = arena_strdup(f->arena, text);
+    else if (text_has_suffix(path, "sourcerpm"))
+        f->source_rpm = arena_strdup(f->arena, text);
 }
 
 /* Finds the next start tag `tag`, such as "<package", before `end` (NULL: the end of the text). */
@@ -120,6 +122,21 @@ static bool is_token(const char *text)
     return *text && !text[strcspn(text, BLANKS "/")] && strlen(text) <= LIMIT_PATH_SEGMENT;
 }
 
+/* The file's name is NAME-VERSION-RELEASE.src.rpm. It has no epoch, so the binary's counts. */
+const char *rpm_source_package(struct arena *a, const char *source_rpm, const char *name, const char *version)
+{
+    char *stem = text_without_suffix(a, source_rpm, ".src.rpm");
+
+    if (!stem)
+        stem = text_without_suffix(a, source_rpm, ".nosrc.rpm");
+    const char *release = stem ? strrchr(stem, '-') : NULL;
+    const char *dash = release ? memrchr(stem, '-', (size_t)(release - stem)) : NULL;
+    if (!dash)
+        return arena_printf(a, "%s %s", name, version);
+    int epoch_length = strchr(version, ':') ? (int)strcspn(version, ":") + 1 : 0;
+    return arena_printf(a, "%.*s %.*s%s", (int)(dash - stem), stem, epoch_length, version, dash + 1);
+}
+
 static void entry_describe(const struct fields *f, struct suite_entry *e)
 {
     struct arena *a = f->arena;
@@ -131,6 +148,7 @@ static void entry_describe(const struct fields *f, struct suite_entry *e)
     e->key = arena_printf(a, "%s %s %s", e->package, e->version, f->architecture);
     if (!*f->href)
         return;
+    e->source = rpm_source_package(a, f->source_rpm, e->package, e->version);
     struct suite_download file = { .path = path_of(a, f->href),
                                    .url = rpm_url_elsewhere(a, f->base, f->href),
                                    .digest = f->checksum,
@@ -158,7 +176,7 @@ static const char *package_tag_next(const char *at)
 bool rpm_entry_next(struct arena *a, const char *index, const char **at, struct suite_entry *ret)
 {
     const char *begin = tag_find(*at, NULL, "<package");
-    struct fields f = { a, "", "", "", "", "", "", "", "", 0, 0, 0 };
+    struct fields f = { a, "", "", "", "", "", "", "", "", "", 0, 0, 0 };
     const struct xml_reader reader = {
         .on_open = on_open, .on_close = on_close, .arg = &f, .text_limit = MIB(16)
     };

@@ -62,6 +62,7 @@ static enum err identify(struct arena *a, struct rpm_package *p, struct why *why
     p->name = text_of(a, h, NAME);
     p->version = text_of(a, h, VERSION);
     p->release = text_of(a, h, RELEASE);
+    p->source_rpm = text_of(a, h, SOURCE);
     p->epoch = rpm_number(&epoch, 0);
     p->architecture =
         rpm_find(h, IS_SOURCE).count || !rpm_find(h, SOURCE).count ? "src" : text_of(a, h, ARCHITECTURE);
@@ -118,6 +119,7 @@ static enum err describe(struct upload *u, struct rpm_package *p, struct why *wh
         return e;
     u->package = arena_printf(a, "%s%s", folder, p->name);
     u->release.version = version;
+    u->source = rpm_source_package(a, p->source_rpm, p->name, version);
     u->release.variant = p->architecture;
     upload_name(u, file, "application/x-rpm");
     return OK;

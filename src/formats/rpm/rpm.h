@@ -19,6 +19,7 @@ enum { RPM_PRIMARY, RPM_FILELISTS, RPM_OTHER, RPM_INDEXES };
 struct rpm_package {
     struct rpm_headers headers;
     const char *name, *version, *release, *architecture;
+    const char *source_rpm; /* or "" */
     uint64_t epoch;
     const char *path; /* relative to the folder with repodata */
     const char *sha256;
@@ -48,6 +49,9 @@ void rpm_empty_get(struct http_request *req, const struct repo *repo, const char
 /* entry.c */
 bool rpm_entry_next(struct arena *a, const char *index, const char **at,
                     struct suite_entry *ret); /* suite_joint.next */
+/* The source package (meta/artifacts/source_package.h) of a binary. `source_rpm` is a file's name, or "". */
+const char *rpm_source_package(struct arena *a, const char *source_rpm, const char *name,
+                               const char *version);
 /* The URL of a `location` with these attributes xml:base and href; NULL: the file is beside repodata. */
 const char *rpm_url_elsewhere(struct arena *a, const char *base, const char *href);
 

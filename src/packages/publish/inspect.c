@@ -181,6 +181,7 @@ static void inspection_results(struct parcel *p, void *call, enum err e)
     optional_path_parcel(p, &u->package);
     optional_path_parcel(p, &u->document);
     parcel_text_or_null(p, &u->omitted);
+    parcel_text_or_null(p, &u->source);
     release_parcel(p, &u->release);
     changes_parcel(p, pub);
     parcel_require(p, !addressed || (u->package && strcmp(u->package, addressed) == 0));

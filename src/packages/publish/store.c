@@ -497,6 +497,7 @@ static void files_add(void *arg, struct commit *c)
     if (p->is_background)
         commit_in_background(c);
     commit_origin(c, p->origin);
+    commit_built_from(c, p->upload.package, p->upload.release.version, p->upload.source);
     commit_part(c, p->upload.part, p->upload.continues);
     for (unsigned i = 0; i < p->finished_count; i++)
         commit_finish(c, p->finished[i]);

@@ -3,8 +3,8 @@
  *
  *   document  records, each a u32 size and then:
  *   record    u32 damaged entries so far; the blobs: first damage, failure, entries, text, packed text
- *   entry     u32 size of its text, u64 date; the strings: package, version, key, a download's path and
- *             digest */
+ *   entry     u32 size of its text, u64 date; the strings: package, version, key, source package, a
+ *             download's path and digest */
 #include "src/packages/suite/suite_blocks.h"
 
 #include <string.h>
@@ -36,6 +36,7 @@ static void entry_write(struct suite_blocks *b, const struct suite_entry *e)
     string_write(&b->entries, e->package);
     string_write(&b->entries, e->version);
     string_write(&b->entries, e->key);
+    string_write(&b->entries, e->source ? e->source : "");
     string_write(&b->entries, e->download_count ? e->downloads->path : "");
     string_write(&b->entries, e->download_count && e->downloads->digest ? e->downloads->digest : "");
     (void)buf_add(&b->text, e->text, e->size);
@@ -179,6 +180,7 @@ bool suite_block_entry(struct suite_block *block, struct suite_entry *ret, struc
     ret->package = string_read(c);
     ret->version = string_read(c);
     ret->key = string_read(c);
+    ret->source = string_read(c);
     *download = (struct suite_download){ .path = string_read(c) };
     download->digest = string_read(c);
     block->read += ret->size;

@@ -198,6 +198,7 @@ static bool is_taken(struct index_file *f, const struct document_source *s, cons
     struct digest_values digests = digests_of_sha256(s->policy || j->q->owners ? e->downloads->digest : "");
     const struct index_entry entry = { .package = e->package,
                                        .version = e->version,
+                                       .source = e->source,
                                        .unit = arena_printf(a, "%s %s", f->name, e->key),
                                        .path = e->downloads->path,
                                        .digests = &digests,

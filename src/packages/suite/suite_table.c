@@ -15,7 +15,7 @@
 #include "pantera/base/text.h"
 #include "src/packages/suite/suite_member.h"
 
-enum column { PACKAGE, VERSION, DIGEST, URL, SIZE, RELEASED_MS, ENTRY, COLUMNS };
+enum column { PACKAGE, VERSION, DIGEST, URL, SIZE, RELEASED_MS, SOURCE, ENTRY, COLUMNS };
 
 struct slot {              /* bytes only, so that it needs no alignment */
     unsigned char key[12]; /* the beginning of the SHA-256 of the file's path */
@@ -106,6 +106,7 @@ static void entry_add(const struct suite_entry *e, struct table_writer *w)
                          file->version ? file->version : e->version, 0, file->digest, 0,
                          file->url ? file->url : "", 0, (long long)file->size, 0, (long long)e->released_ms,
                          0);
+        (void)buf_printf(w->records, "%s%c", e->source ? e->source : "", 0);
         if (has_text)
             (void)buf_printf(w->records, "%s\n%.*s", e->key, (int)e->size, e->text);
         buf_u8(w->records, 0);
@@ -219,6 +220,7 @@ static void facts_read(const char *record, struct arena *a, struct file_facts *r
     ret->package = arena_strdup(a, columns[PACKAGE]);
     ret->version = arena_strdup(a, columns[VERSION]);
     ret->url = *columns[URL] ? arena_strdup(a, columns[URL]) : NULL;
+    ret->source = *columns[SOURCE] ? columns[SOURCE] : NULL;
     ret->entry = *columns[ENTRY] ? columns[ENTRY] : NULL;
     ret->size = strtoll(columns[SIZE], NULL, 10);
     ret->released_ms = strtoll(columns[RELEASED_MS], NULL, 10);

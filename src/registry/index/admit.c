@@ -7,6 +7,7 @@
 #include "pantera/registry/recall.h"
 #include "pantera/registry/undated.h"
 #include "src/registry/index/owners.h"
+#include "src/registry/policy/policy_view.h"
 
 const struct admission ADMISSION_BY_POLICY = { 0 };
 
@@ -55,8 +56,10 @@ static struct policy_verdict_of entry_verdict(const struct document_source *s, c
     if (!e->package)
         return policy_judge_entry(s, e->version, e->released_ms, e->digests, s->proxied ? e->path : NULL);
     arena_init(&scratch);
-    const struct policy_verdict_of verdict =
-        catalog_verdict(s, e, arena_printf(&scratch, "%s %s", e->package, e->version));
+    const char *subject = arena_printf(&scratch, "%s %s", e->package, e->version);
+    struct policy_verdict_of verdict = policy_judge_source(s->policy, subject, e->source);
+    if (verdict.allowed)
+        verdict = catalog_verdict(s, e, subject);
     arena_release(&scratch);
     return verdict;
 }

@@ -532,6 +532,7 @@ static void facts_parcel(struct parcel *p, struct file_facts *facts)
     parcel_text_or_null(p, &facts->url);
     parcel_text_or_null(p, &facts->package);
     parcel_text_or_null(p, &facts->version);
+    parcel_text_or_null(p, &facts->source);
     parcel_text_or_null(p, &facts->entry);
     parcel_digests(p, &facts->digests);
     PARCEL_BELOW(p, facts->presence, PACKAGE_PRESENCES);
@@ -615,6 +616,7 @@ struct validating {
     struct inputs inputs;
     const struct meta_format *format;
     struct response response;
+    enum quarantine quarantine;
 };
 
 static void validate_arguments(struct parcel *p, void *call)
@@ -644,6 +646,7 @@ static enum err validate_run(void *call, struct why *why)
 
     budget_begin(r->body.size);
     document_input(&r->body, &in);
+    r->ret_quarantine = &v->quarantine;
     r->text = r->body.data;
     r->text_size = r->body.size;
     if (r->body.in_file) {
@@ -658,6 +661,9 @@ static enum err validate_run(void *call, struct why *why)
 
 static void validate_results(struct parcel *p, void *call, enum err e)
 {
+    struct validating *v = call;
+
+    PARCEL_BELOW(p, v->quarantine, QUARANTINE_STATES);
 }
 
 static const struct sandbox_job validate_job = {
@@ -676,6 +682,10 @@ enum err reader_validate(const struct meta_format *format, const struct response
     const struct sandbox_order order = {
         .repo = r->body.repo, .file = r->path, .arena = a, .input_bytes = r->body.size, .blame = ERR_INTERNAL
     };
+    struct validating v = { .format = format, .response = *r };
+    enum err e = sandbox_run(&validate_job, &v, &order, why);
 
-    return sandbox_run(&validate_job, &(struct validating){ .format = format, .response = *r }, &order, why);
+    if (e == OK && r->ret_quarantine)
+        *r->ret_quarantine = v.quarantine;
+    return e;
 }

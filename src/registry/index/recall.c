@@ -3,10 +3,10 @@
  *
  * The allowed files are sorted by package and version. Each of upstream's versions is noted at the highest
  * stored version that is not above it, which keeps the nearest one as its successor. So if several dropped
- * versions precede one in cooldown, only the highest is recalled.
+ * versions precede a held one, only the highest is recalled.
  *
  * A stored file's *successor* is the lowest version of upstream that is not below it, and is *held* if it is
- * in cooldown. The calls come in this order:
+ * blocked or in cooldown. The calls come in this order:
  *
  *   1. recall_begin keeps the files that the policy allows, and recall_restart selects those of one index.
  *   2. recall_note gets each of upstream's versions.
@@ -139,7 +139,7 @@ static void successor_offer(struct recall *r, struct served_state *state, const 
 
 void recall_note(struct recall *r, const char *package, const char *version, struct policy_verdict_of verdict)
 {
-    if (!r || (!verdict.allowed && !verdict.is_in_cooldown))
+    if (!r)
         return;
     package = package ? package : "";
     unsigned end = count_up_to(r, package, version);

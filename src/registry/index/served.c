@@ -20,15 +20,21 @@ const char *served_scope(struct arena *a, const struct document *index)
     return arena_strndup(a, path, index->package ? strlen(path) : (size_t)(path_file_name(path) - path));
 }
 
-bool served_entry_attach(struct worker *w, const struct repo *proxy, const char *package,
-                         const struct file_facts *facts, json_t *args)
+bool served_entry_attach(const struct file_facts *facts, json_t *args)
 {
-    if (!proxy || !package || !facts->entry || !facts->scope || strlen(facts->entry) > ENTRY_MAX)
-        return false;
-    if (!policy_has_cooldown(w->registry, proxy, package))
+    if (!facts->entry || !facts->scope || strlen(facts->entry) > ENTRY_MAX)
         return false;
     json_t *served = json_pack("{s:s, s:s}", "scope", facts->scope, "entry", facts->entry);
     return served && json_object_set_new(args, "served", served) == 0;
+}
+
+bool source_package_attach(const struct file_facts *facts, json_t *args)
+{
+    if (!facts->source || strlen(facts->source) > LIMIT_PATH)
+        return false;
+    json_t *built_from = json_pack("{s:s, s:s, s:s}", "package", facts->package, "version", facts->version,
+                                   "source", facts->source);
+    return built_from && json_object_set_new(args, "built_from", built_from) == 0;
 }
 
 void deciding_files_add(struct deciding_files *files, struct arena *a, int64_t repo_id, const char *path)
@@ -79,7 +85,9 @@ static void on_catalog_recall_loaded(struct work *work)
 /* A catalog can have too many entries for a loop. */
 void source_recall_load(struct source *s, source_cb *done, void *arg)
 {
-    bool recalls = s->document->kind->recalls && s->policy && s->policy->rule.enabled;
+    const struct policy_view *v = s->policy;
+    bool can_reject = v && (v->rule.enabled || v->block_count || v->digest_count);
+    bool recalls = s->pub.proxied && s->document->kind->recalls && can_reject;
 
     if (recalls && s->document->kind->catalog) {
         struct recall_loading *l = arena_alloc(&s->arena, sizeof *l);

@@ -11,7 +11,7 @@ enum served_fate {
     SERVED_IGNORED,  /* the policy refuses the file, or nobody has asked about it */
     SERVED_LISTED,   /* upstream still lists its version */
     SERVED_RECALLED, /* the document lists it, although upstream does not */
-    SERVED_DROPPED,  /* upstream has dropped it, and no successor is in cooldown */
+    SERVED_DROPPED,  /* upstream has dropped it, and no successor is held */
     SERVED_FATES
 };
 
@@ -44,10 +44,10 @@ void recall_fates_parcel(struct parcel *p, struct recall *r);
 /* --- served.c: in the server --- */
 
 const char *served_scope(struct arena *a, const struct document *index);
-/* Adds `served` to the arguments of artifact.cache or upstream.seen, if the proxy needs the file's entry.
- * Returns whether it did. */
-bool served_entry_attach(struct worker *w, const struct repo *proxy, const char *package,
-                         const struct file_facts *facts, json_t *args);
+/* These add `served` and `built_from` to the arguments of artifact.cache or upstream.seen, if the index has
+ * told them. They return whether they did. */
+bool served_entry_attach(const struct file_facts *facts, json_t *args);
+bool source_package_attach(const struct file_facts *facts, json_t *args);
 /* Sets s->pub.recall. `done` runs once, maybe inside the call. */
 void source_recall_load(struct source *s, source_cb *done, void *arg);
 

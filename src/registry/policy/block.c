@@ -34,12 +34,14 @@ static bool begins(const char *url, const char *key)
 
 static void on_block(const struct block *b, void *arg)
 {
+    const char *tag = strcmp(b->versions, "*") != 0 ? b->versions : ""; /* of a part (block_part.h) */
     struct search *s = arg;
 
     s->count++;
     if (!s->err && b->until_ms > s->now_ms && !block_exempts(b, s->repo_id) &&
         (!s->url || begins(s->url, b->key)))
-        s->err = fail(s->why, ERR_FORBIDDEN, "%.80s is blocked: %.130s", b->package, b->reason);
+        s->err = fail(s->why, ERR_FORBIDDEN, "%.80s%s%.40s is blocked: %.130s", b->package, *tag ? " " : "",
+                      tag, b->reason);
 }
 
 static struct policy_source source_of(struct registry *r)

@@ -20,8 +20,10 @@
 #include "pantera/base/gen.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/source_package.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/repositories/settings.h"
+#include "pantera/meta/upgrade.h"
 #include "pantera/registry/recall.h"
 #include "src/registry/index/served.h"
 #include "src/registry/policy/identity.h"
@@ -142,13 +144,18 @@ static void agreement_store(struct learning *l, int64_t released_ms)
     cluster_propose(l->worker->cluster, p);
 }
 
-/* Upstream has replaced the file, but its new bytes are in cooldown. Indexes then go on listing the copy. */
+/* Upstream has replaced the file, but its new bytes are blocked or in cooldown. Indexes then go on listing
+ * the copy. */
 static bool copy_outlasts(struct learning *l, const struct warm_entry *entry)
 {
     const struct repo *proxy = repo_ref_get(l->worker->registry, &l->repo);
 
-    if (!proxy || !l->facts.entry || l->facts.released_ms <= 0 || !entry->row.name || !entry->row.version ||
+    if (!proxy || !l->facts.entry || !entry->row.name || !entry->row.version ||
         !served_entry_exists(l->worker->reader, l->repo.id, l->path))
+        return false;
+    if (digests_judge(l->worker->registry, proxy->id, &l->facts.digests, &(struct why){ "" }) != OK)
+        return true;
+    if (l->facts.released_ms <= 0)
         return false;
     struct policy_view *v = policy_view_get(l->worker->registry, proxy, entry->row.name);
     bool outlasts =
@@ -158,17 +165,27 @@ static bool copy_outlasts(struct learning *l, const struct warm_entry *entry)
     return outlasts;
 }
 
+/* A copy from before the upgrade to 0.9.0 gets its source package with its next download. */
+static bool lacks_source(struct learning *l, const struct warm_entry *entry)
+{
+    const struct repo *proxy = repo_ref_get(l->worker->registry, &l->repo);
+    struct meta_reader *r = l->worker->reader;
+
+    return proxy && l->facts.source && entry->checked_ms < meta_upgraded_ms(r) &&
+           !source_package_is_known(r, proxy->id, package_key(&l->arena, proxy->type, l->facts.package),
+                                    l->facts.version);
+}
+
 /* The arguments of upstream.seen, if the copy's rows lack something that the index says. Otherwise NULL. */
 static json_t *correction_needed(struct learning *l, const struct warm_entry *entry, int64_t released_ms)
 {
-    const struct repo *proxy = repo_ref_get(l->worker->registry, &l->repo);
     bool rename = l->named_by_index && !same_name(&entry->row, &l->facts);
     bool lacks_entry = l->facts.entry && !served_entry_exists(l->worker->reader, l->repo.id, l->path);
     json_t *args = correction_args(l, rename, released_ms);
+    bool adds_entry = lacks_entry && entry->row.name && served_entry_attach(&l->facts, args);
+    bool adds_source = lacks_source(l, entry) && source_package_attach(&l->facts, args);
 
-    if (lacks_entry && served_entry_attach(l->worker, proxy, entry->row.name, &l->facts, args))
-        return args;
-    if (rename || released_ms != entry->released_ms)
+    if (adds_entry || adds_source || rename || released_ms != entry->released_ms)
         return args;
     json_decref(args);
     return NULL;

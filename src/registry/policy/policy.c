@@ -130,6 +130,22 @@ struct cooldown_verdict policy_block_verdict(const struct policy_view *v, const 
     return verdict;
 }
 
+struct cooldown_verdict policy_source_verdict(const struct policy_view *v, const char *version,
+                                              const char *source, int64_t now)
+{
+    const char *space = source && v->block_count ? strchr(source, ' ') : NULL;
+    struct arena a;
+
+    if (!space)
+        return (struct cooldown_verdict){ .allowed = true };
+    arena_init(&a);
+    const char *name = arena_strndup(&a, source, (size_t)(space - source));
+    const char *key = arena_printf(&a, SOURCE_KEY_PREFIX "%s", package_key(&a, v->type, name));
+    struct cooldown_verdict verdict = judge_blocks(v, &a, key, space + 1, decided(v, version), now);
+    arena_release(&a);
+    return verdict;
+}
+
 /* Resolvers read the descriptors of versions that they will not choose. get.c judges the bytes. */
 struct cooldown_verdict policy_path_block_verdict(const struct policy_view *v, const char *path,
                                                   const char *version, int64_t now)
@@ -253,6 +269,12 @@ static struct policy_verdict_of verdict_report(struct cooldown_verdict verdict)
         witness->ends_ms = clock_earlier(witness->ends_ms, verdict.until_ms);
     return (struct policy_verdict_of){ verdict.allowed, verdict.reason, verdict.until_ms,
                                        verdict.since_ms != 0 };
+}
+
+struct policy_verdict_of policy_judge_source(const struct policy_view *v, const char *version,
+                                             const char *source)
+{
+    return verdict_report(policy_source_verdict(v, version, source, clock_wall_ms()));
 }
 
 struct policy_verdict_of policy_suppose(const struct policy_view *v, const char *version, int64_t released_ms)
@@ -459,6 +481,8 @@ enum err policy_enforce(struct worker *w, const struct repo *repo, const struct 
     struct cooldown_verdict verdict = policy_path_block_verdict(v, d->path, d->version, now);
     enum err e = OK;
 
+    if (verdict.allowed)
+        verdict = policy_source_verdict(v, d->version, d->source, now);
     if (verdict.allowed)
         verdict = policy_age_verdict(v, d->version, d->released_ms, now);
     if (!verdict.allowed) {

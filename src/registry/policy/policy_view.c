@@ -10,7 +10,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/policy/advisory_rule.h"
-#include "pantera/meta/policy/block.h"
+#include "pantera/meta/policy/block_part.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/meta/setting.h"
@@ -77,6 +77,26 @@ static void add_block(const struct block *b, void *arg)
         .created_ms = b->created_ms,
         .until_ms = b->until_ms,
     };
+}
+
+static void add_source_block(const struct block *part, void *view)
+{
+    struct policy_view *v = view;
+    struct block b = *part;
+
+    b.key = arena_printf(&v->arena, SOURCE_KEY_PREFIX "%s", part->key);
+    add_block(&b, v);
+}
+
+/* The source package of a stored binary is in a row. Any other binary brings it along from the index. */
+static void source_blocks_load(struct policy_view *v, struct meta_reader *r)
+{
+    const char *kind = block_source_kind(&v->arena, v->type);
+
+    if (!kind)
+        return;
+    blocks_of(r, kind, NULL, add_source_block, v);
+    blocks_of_binaries(r, v->repo_id, v->type, v->key, add_block, v);
 }
 
 static void refusals_load(struct policy_view *v, struct meta_reader *r, const struct repo *repo,
@@ -250,6 +270,7 @@ struct policy_view *policy_view_load(struct meta_reader *r, const struct repo *r
         blocks_of_package(r, repo->type, key, v->is_third_party, add_block, v);
     else
         blocks_of(r, type_family(&v->arena, repo->type), NULL, add_block, v);
+    source_blocks_load(v, r);
     refusals_load(v, r, repo, key);
     blocks_sort(v);
     if (v->rule.enabled)

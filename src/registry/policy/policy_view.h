@@ -113,6 +113,12 @@ int64_t policy_stored_date(const struct policy_view *v, const char *version,
 const struct policy_block *policy_digest_block(const struct policy_view *v, const char *version,
                                                const struct digest_values *listed, int64_t now_ms);
 
+/* In `blocks`, the key of a source package is its name after this prefix. */
+#define SOURCE_KEY_PREFIX "source "
+/* policy_source_verdict for an entry of a catalog. */
+struct policy_verdict_of policy_judge_source(const struct policy_view *v, const char *version,
+                                             const char *source);
+
 /* While a witness is set, policy_judge and policy_known report their refusals to it. Per thread. */
 struct policy_witness {
     struct strbuf held; /* the lines of explanation.held */
@@ -146,7 +152,11 @@ void policy_record(struct worker *w, const struct repo *repo, const char *packag
  * newer than the block. */
 struct cooldown_verdict policy_block_verdict(const struct policy_view *v, const char *version,
                                              int64_t now_ms);
-/* The same for the file at `path`, which passes if it is a descriptor. `path` NULL: no file passes. */
+/* The verdict of the blocks of `source` (file_facts.source), from which that version was built. */
+struct cooldown_verdict policy_source_verdict(const struct policy_view *v, const char *version,
+                                              const char *source, int64_t now_ms);
+/* As policy_block_verdict for the file at `path`, which passes if it is a descriptor. `path` NULL: no file
+ * passes. */
 struct cooldown_verdict policy_path_block_verdict(const struct policy_view *v, const char *path,
                                                   const char *version, int64_t now_ms);
 /* FORBIDDEN. `why` tells the user the reason, the time left and whom to ask. */
@@ -156,7 +166,8 @@ struct policy_download {
     const char *path; /* as for policy_path_block_verdict */
     const char *package, *version;
     int64_t released_ms;
-    bool record; /* with policy_record; an explanation does not want that */
+    bool record;        /* with policy_record; an explanation does not want that */
+    const char *source; /* file_facts.source, for a file that is not stored yet; or NULL */
 };
 /* The verdict and policy_refuse in one call. */
 enum err policy_enforce(struct worker *w, const struct repo *repo, const struct policy_download *d,

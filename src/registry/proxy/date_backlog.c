@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A backlog has several *lanes*. Each takes the next file, asks for its date, and is posted to the loop again.
- * The last lane that ends frees the backlog. */
+/* A backlog has several *lanes*. Each takes the next file, asks for its date, and is posted to the loop
+ * again. The last lane that ends frees the backlog. */
 #include "src/registry/proxy/date_backlog.h"
 
 #include <pthread.h>

@@ -3,6 +3,7 @@
 #ifndef REGISTRY_FLYING_H
 #define REGISTRY_FLYING_H
 
+#include "pantera/registry/response.h"
 #include "src/registry/proxy/absences.h"
 #include "src/registry/proxy/flight.h"
 #include "src/registry/proxy/unstored.h"
@@ -89,6 +90,7 @@ struct validation {
     const char *content_type;    /* as upstream has declared it; or NULL */
     enum absence_status absence; /* from before the response; it applies again if that is rejected */
     bool needs_label;            /* pantera/registry/label.h */
+    enum quarantine quarantine;
 };
 
 /* This is the state of relay_receive.c. */

@@ -335,8 +335,13 @@ void flight_land(struct flight *f)
     else if (f->order.file.package && !f->order.file.in_folder) {
         json_object_set_new(args, "name", json_string(f->order.file.package));
         json_object_set_new(args, "version", json_string(f->order.file.version ? f->order.file.version : ""));
-        (void)served_entry_attach(f->worker, flight_repo(f), f->order.file.package, &f->facts, args);
+        (void)served_entry_attach(&f->facts, args);
+        (void)source_package_attach(&f->facts, args);
     }
+    if (f->validation.quarantine != QUARANTINE_UNTOLD)
+        json_object_set_new(args, "quarantine",
+                            json_pack("{s:s, s:b}", "package", f->document.package, "on",
+                                      f->validation.quarantine == QUARANTINE_ON));
     land_prepare(f, "artifact.cache", args);
     /* If upstream tells when the document changed, its names moved no later. */
     int64_t checked_ms = clock_earlier(f->record.checked_ms, f->released_ms);

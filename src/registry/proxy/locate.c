@@ -43,8 +43,9 @@ enum err flight_judge(struct flight *f, int64_t released_ms, struct why *why)
 
     f->policy_stamp = policy_stamp_now(f, repo); /* before judging */
     if (repo && f->order.file.package && f->order.file.version) {
-        const struct policy_download download = { f->order.file.path, f->order.file.package,
-                                                  f->order.file.version, released_ms, .record = record };
+        const struct policy_download download = { f->order.file.path,    f->order.file.package,
+                                                  f->order.file.version, released_ms,
+                                                  .record = record,      .source = f->facts.source };
         e = policy_enforce(f->worker, repo, &download, why, &f->blocked_until_ms);
     }
     if (!e && repo && f->order.unnamed)
@@ -284,6 +285,7 @@ struct file_facts file_facts_copy(struct arena *a, const struct file_facts *fact
     copy.remote = arena_strdup_or_null(a, facts->remote);
     copy.package = arena_strdup_or_null(a, facts->package);
     copy.version = arena_strdup_or_null(a, facts->version);
+    copy.source = arena_strdup_or_null(a, facts->source);
     copy.entry = arena_strdup_or_null(a, facts->entry);
     copy.scope = arena_strdup_or_null(a, facts->scope);
     return copy;

@@ -25,6 +25,7 @@ struct validate_job {
     struct arena arena;
     const struct meta_format *format;
     struct response response;
+    enum quarantine quarantine;
 };
 
 static struct file_identity identity_wanted(const struct flight *f)
@@ -170,8 +171,10 @@ static void on_validated(struct work *work)
 {
     struct validate_job *v = container_of(work, struct validate_job, job.work);
 
-    if (v->job.flight) /* Otherwise the flight has dropped these bytes. */
+    if (v->job.flight) { /* Otherwise the flight has dropped these bytes. */
+        v->job.flight->validation.quarantine = v->quarantine;
         validation_end(v->job.flight, v->job.err, &v->job.why);
+    }
     if (!v->job.file)
         result_file_close(v->response.body.fd);
     scratch_unref(v->job.file);
@@ -209,6 +212,7 @@ bool validation_is_over(struct flight *f)
     v->home = &f->worker->loop;
     v->format = type_rules(repo->type);
     v->response = response_of(f, repo, &v->arena);
+    v->response.ret_quarantine = &v->quarantine;
     f->job = &v->job;
     if (f->scratch) {
         f->scratch->refs++;

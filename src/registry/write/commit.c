@@ -310,6 +310,14 @@ void commit_origin(struct commit *c, const json_t *origin)
         json_object_set_new(c->args, "origin", json_deep_copy(origin));
 }
 
+void commit_built_from(struct commit *c, const char *package, const char *version, const char *source)
+{
+    if (source)
+        json_object_set_new(
+            c->args, "built_from",
+            json_pack("{s:s, s:s, s:s}", "package", package, "version", version, "source", source));
+}
+
 void commit_imported(struct commit *c, struct imported *m, const char *path, const struct stage *s,
                      struct commit_what *what)
 {

@@ -367,7 +367,8 @@ json_t *matches_search(struct meta_reader *r)
     static const struct cause_kind blocks = {
         "block", "matched_block",
         "SELECT id, kind, key, exempt, package, versions, reason FROM block INDEXED BY block_by_id "
-        "WHERE id > ? AND id <= ? AND kind <> '" BLOCK_UPSTREAM "' AND " NOT_OF_FEED " ORDER BY id",
+        "WHERE id > ? AND id <= ? AND kind <> '" BLOCK_UPSTREAM "' AND " NOT_OF_FEED " AND " NOT_A_PART
+        " ORDER BY id",
         block_search
     };
     static const struct cause_kind records = {

@@ -773,6 +773,8 @@ enum err op_artifact_commit(struct txn *t, const json_t *args, json_t **ret_resu
     if (!e)
         files_set_yanked(t, arg_int(args, "repo_id", 0), json_object_get(args, "yanks"));
     if (!e)
+        source_package_put(t, arg_int(args, "repo_id", 0), json_object_get(args, "built_from"));
+    if (!e)
         audit_note_edits(t, arg_int(args, "repo_id", 0), json_object_get(args, "edits"));
     if (!e && import)
         e = commit_imported(t, import, items, why);

@@ -23,6 +23,21 @@ bool store_has_blobs(struct txn *t, const char *store);
 /* Conditions of the partial indexes on `block`; a query uses them only if it has the same words. */
 #define NOT_OF_FEED "substr(created_by, 1, 5) IS NOT 'feed:'"
 #define OF_FEED "substr(created_by, 1, 5) = 'feed:'"
+/* Tells the parts of blocks (pantera/meta/policy/block_part.h) from the blocks themselves. */
+#define BLOCK_PART "part:"
+#define NOT_A_PART "substr(created_by, 1, 5) IS NOT '" BLOCK_PART "'"
+/* block_part.c. block_parts_update gives the parts the reason, dates and exemptions of their block. */
+struct block;
+void block_parts_add(struct txn *t, const struct block *b);
+void block_parts_update(struct txn *t, const struct block *b);
+void block_parts_delete(struct txn *t, const struct block *b);
+int64_t block_parts_count(struct txn *t, int64_t block_id);
+/* The `exempt` of an image's part, with the repositories in which somebody has allowed its tag. */
+const char *block_part_exempt(struct meta_reader *r, struct arena *a, const struct block *part);
+/* block.c: the argument `quarantine` of artifact.cache, or NULL. */
+void quarantine_follow(struct txn *t, int64_t repo_id, const json_t *quarantine);
+/* source_package.c: the argument `built_from`, or NULL. */
+void source_package_put(struct txn *t, int64_t repo_id, const json_t *built_from);
 /* block.c: afterwards `source` has exactly one block for each of the subjects. Adds to *changes. */
 struct block_subject;
 struct block_changes {

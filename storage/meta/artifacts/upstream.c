@@ -186,6 +186,7 @@ static enum err row_put(struct txn *t, const json_t *args, struct why *why)
                      "iis", arg_int(args, "lifetime_ms", -1), arg_int(args, "repo_id", 0), path) == OK);
     file_owners_note_copy(t, arg_int(args, "repo_id", 0), path);
     served_entry_put(t, arg_int(args, "repo_id", 0), path, json_object_get(args, "served"), remote);
+    source_package_put(t, arg_int(args, "repo_id", 0), json_object_get(args, "built_from"));
     if (arg_text(args, "digest_folder"))
         copy_name_by_digest(t, arg_int(args, "repo_id", 0), path, arg_text(args, "digest_folder"));
     return OK;
@@ -246,6 +247,7 @@ enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_resul
         return e;
     if (change)
         site_change_end(t, args, change);
+    quarantine_follow(t, arg_int(args, "repo_id", 0), json_object_get(args, "quarantine"));
     return OK;
 }
 

@@ -219,9 +219,9 @@ static const char *policy_block_name(struct txn *t, const json_t *args)
 static json_t *policy_block_read(struct txn *t, const json_t *args, bool after)
 {
     json_t *row = NULL;
-    struct sql *q =
-        sql_txn(t, "SELECT id, kind, versions, reason, exempt, until_ms FROM block WHERE id = "
-                   "iif(?1, ?1, (SELECT max(+id) FROM block WHERE package = ?2 AND " NOT_OF_FEED "))");
+    struct sql *q = sql_txn(t, "SELECT id, kind, versions, reason, exempt, until_ms FROM block WHERE id = "
+                               "iif(?1, ?1, (SELECT max(+id) FROM block WHERE package = ?2 AND " NOT_OF_FEED
+                               " AND " NOT_A_PART "))");
     sql_bind(q, "is", arg_int(args, "id", 0), policy_block_name(t, args));
     if (sql_row(q))
         row = json_pack("{s:I, s:s, s:s, s:s, s:s, s:I}", "id", (json_int_t)sql_int(q, 0), "kind",

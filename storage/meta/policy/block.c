@@ -12,9 +12,11 @@
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/base/url.h"
+#include "pantera/meta/policy/block_part.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/policy/notation.h"
 #include "storage/meta/artifacts/objects.h"
+#include "storage/meta/audit/audit.h"
 #include "storage/meta/audit/audit_change.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/policy/campaign.h"
@@ -24,15 +26,19 @@ enum { RANGE_MOST = 4000, REASON_MOST = 500, EXEMPT_MOST = 100 };
 
 /* --- reading --- */
 
+#define FEED "feed:"
+#define QUARANTINE FEED "QUARANTINE-" /* and "REPO_ID-PACKAGE" */
+
 bool block_exempts(const struct block *b, int64_t repo_id)
 {
     char id[32];
 
+    if (b->by && strncmp(b->by, QUARANTINE, strlen(QUARANTINE)) == 0 &&
+        strtoll(b->by + strlen(QUARANTINE), NULL, 10) != repo_id)
+        return true;
     snprintf(id, sizeof id, ",%lld,", (long long)repo_id);
     return strstr(b->exempt, id) != NULL;
 }
-
-#define FEED "feed:"
 
 bool block_is_from_feed(const struct block *b)
 {
@@ -44,10 +50,12 @@ bool block_applies(const struct block *b, int64_t repo_id, bool is_third_party)
     return !block_exempts(b, repo_id) && (is_third_party || !block_is_from_feed(b));
 }
 
-/* The blocks of a stem or a synonym have another key, so a package with one follows the whole kind. */
+/* The blocks of a stem, a synonym or a source package have another key, so a package that can have one
+ * follows the whole kind. */
 uint64_t blocks_hash(struct arena *a, const char *type, const char *key)
 {
-    bool has_other_key = package_stem(a, type, key).name || package_synonym(a, type, key);
+    bool has_other_key =
+        package_stem(a, type, key).name || package_synonym(a, type, key) || block_source_kind(a, type);
 
     return gen_block_hash(type_family(a, type), has_other_key ? "" : key);
 }
@@ -104,7 +112,7 @@ static struct block row_read(struct sql *q, struct arena *a)
 
 void blocks_with_exemptions(struct meta_reader *r, void (*each)(const struct block *b, void *arg), void *arg)
 {
-    struct sql *q = sql_read(r, "SELECT " COLUMNS " FROM block WHERE " NOT_OF_FEED
+    struct sql *q = sql_read(r, "SELECT " COLUMNS " FROM block WHERE " NOT_OF_FEED " AND " NOT_A_PART
                                 " AND length(exempt) > 1 ORDER BY created_ms");
     while (sql_row(q)) {
         struct block b = row_read(q, NULL);
@@ -118,12 +126,17 @@ void blocks_of(struct meta_reader *r, const char *kind, const char *key,
 {
     struct sql *q = key ? sql_query(r, "SELECT " COLUMNS " FROM block WHERE kind = ? AND key = ?", kind, key)
                         : sql_query(r, "SELECT " COLUMNS " FROM block WHERE kind = ?", kind);
+    bool is_digest = strcmp(kind, BLOCK_DIGEST) == 0;
+    struct arena a;
 
-    while (sql_row(q)) {
+    for (arena_init(&a); sql_row(q); arena_reset(&a)) {
         struct block b = row_read(q, NULL);
+        if (is_digest && b.by && strncmp(b.by, BLOCK_PART, strlen(BLOCK_PART)) == 0)
+            b.exempt = block_part_exempt(r, &a, &b);
         each(&b, arg);
     }
     sql_end(q);
+    arena_release(&a);
 }
 
 void blocks_of_package(struct meta_reader *r, const char *type, const char *key, bool is_third_party,
@@ -142,13 +155,16 @@ void blocks_of_package(struct meta_reader *r, const char *type, const char *key,
     arena_release(&a);
 }
 
-#define BY_ID " WHERE id = ?3"
+#define BY_ID " WHERE id = ?3 AND " NOT_A_PART
 #define BY_TEXT                                                                                              \
-    " WHERE id IN (SELECT id FROM block INDEXED BY block_by_date WHERE " NOT_OF_FEED " AND "                 \
+    " WHERE id IN (SELECT id FROM block INDEXED BY block_by_date WHERE " NOT_OF_FEED " AND " NOT_A_PART      \
+    " AND "                                                                                                  \
     "(package LIKE ?4 ESCAPE '\\' OR versions LIKE ?4 ESCAPE '\\' OR reason LIKE ?4 ESCAPE '\\') "           \
     "UNION ALL SELECT id FROM block WHERE " OF_FEED " AND package = ?5 "                                     \
     "UNION ALL SELECT id FROM block WHERE created_by = '" FEED "' || ?5)"
-#define WITHOUT_FEEDS " WHERE id IN (SELECT id FROM block INDEXED BY block_by_date WHERE " NOT_OF_FEED ")"
+#define WITHOUT_FEEDS                                                                                        \
+    " WHERE id IN (SELECT id FROM block INDEXED BY block_by_date WHERE " NOT_OF_FEED " AND " NOT_A_PART ")"
+#define PARTS " FROM block WHERE created_by GLOB '" BLOCK_PART "*'"
 #define COUNT(where) "SELECT count(*), ?5 FROM block" where /* ?5: so that all take the same parameters */
 #define PAGE(where)                                                                                          \
     "SELECT " COLUMNS ", (SELECT json_group_array(r.name) FROM repository r WHERE b.exempt <> '' AND "       \
@@ -168,7 +184,8 @@ static struct list_queries list_queries_for(bool by_id, bool by_text, bool feeds
         return (struct list_queries){ COUNT(BY_TEXT " AND " NOT_OF_FEED), PAGE(BY_TEXT " AND " NOT_OF_FEED) };
     if (!feeds)
         return (struct list_queries){ COUNT(WITHOUT_FEEDS), PAGE(WITHOUT_FEEDS) };
-    return (struct list_queries){ COUNT(""), PAGE("") };
+    return (struct list_queries){ "SELECT (SELECT count(*) FROM block) - count(*), ?5" PARTS,
+                                  PAGE(" WHERE " NOT_A_PART) };
 }
 
 void block_list(struct meta_reader *r, struct arena *a, int64_t id, const char *search, bool feeds,
@@ -341,7 +358,7 @@ static bool block_find(struct txn *t, struct sql *q, int64_t number, struct bloc
 /* Reads the block that an operation is about, and names its package in the audit log. */
 static enum err block_open(struct txn *t, int64_t id, struct block *ret, struct why *why)
 {
-    if (!block_find(t, sql_txn(t, "SELECT " COLUMNS " FROM block WHERE id = ?"), id, ret))
+    if (!block_find(t, sql_txn(t, "SELECT " COLUMNS " FROM block WHERE id = ? AND " NOT_A_PART), id, ret))
         return fail(why, ERR_NOT_FOUND, "block %lld not found", (long long)id);
     audit_note_package(t, ret->kind, ret->package, ret->versions);
     return OK;
@@ -349,12 +366,15 @@ static enum err block_open(struct txn *t, int64_t id, struct block *ret, struct 
 
 static void ended_blocks_delete(struct txn *t)
 {
-    static const char ended[] = "SELECT " COLUMNS " FROM block WHERE " NOT_OF_FEED " AND until_ms <= ?";
+    static const char ended[] =
+        "SELECT " COLUMNS " FROM block WHERE " NOT_OF_FEED " AND " NOT_A_PART " AND until_ms <= ?";
     int64_t before_ms = txn_settled(t) - KEPT_MS;
     struct block b;
 
     while (block_find(t, sql_txn(t, ended), before_ms, &b)) {
         const struct block_subject subject = subject_of(b);
+        if (is_of_user(&b))
+            block_parts_delete(t, &b);
         campaign_labels_keep(t, &subject);
         check(sql_do(t, "DELETE FROM block WHERE id = ?", "i", b.id) == OK);
         if (txn_spent(t))
@@ -401,6 +421,12 @@ enum err op_block_add(struct txn *t, const json_t *args, json_t **ret_result, st
         arg_text(args, "by")));
     if ((e = block_campaigns_add(t, id, &s, labels_wanted(t, args, id), why)))
         return e;
+    block_parts_add(t, &(struct block){ .id = id,
+                                        .kind = s.kind,
+                                        .key = s.key,
+                                        .package = s.package,
+                                        .versions = s.versions,
+                                        .exempt = exempt });
     audit_note_package(t, s.kind, s.package, s.versions);
     *ret_result = json_pack("{s:I, s:b}", "id", (json_int_t)id, "replaced", replaces);
     return OK;
@@ -449,6 +475,9 @@ enum err op_block_change(struct txn *t, const json_t *args, json_t **ret_result,
         e = until_check(t, &until, why);
     if (!e)
         e = block_open(t, id, &b, why);
+    if (!e && json_flag_at(args, "widen") && !is_of_user(&b))
+        e = fail_input(why, "widen",
+                       "this block comes from a feed or an indicator; to widen it, add a block of your own");
     if (e)
         return e;
     check(!sql_do(t,
@@ -456,6 +485,10 @@ enum err op_block_change(struct txn *t, const json_t *args, json_t **ret_result,
                   "until_ms = iif(?3, ?3, until_ms) WHERE id = ?4",
                   "ssii", reason, exempt, until, id));
     block_date_renew(t, &b);
+    if (json_flag_at(args, "widen"))
+        block_parts_add(t, &b);
+    else if (is_of_user(&b))
+        block_parts_update(t, &b);
     return json_is_array(campaigns) ? campaigns_replace(t, &b, campaigns, why) : OK;
 }
 
@@ -468,8 +501,10 @@ enum err op_block_remove(struct txn *t, const json_t *args, json_t **ret_result,
     if (e != OK)
         return e;
     const struct block_subject subject = subject_of(b);
-    if (is_of_user(&b))
+    if (is_of_user(&b)) {
         block_campaigns_clear(t, id, &subject);
+        block_parts_delete(t, &b);
+    }
     threat_block_removed(t, id);
     check(!sql_do(t, "DELETE FROM block WHERE id = ?", "i", id));
     return OK;
@@ -501,6 +536,31 @@ void blocks_replace(struct txn *t, const char *source, const char *reason,
     check(!sql_do(t, "DELETE FROM block WHERE created_by = ? AND id NOT IN (SELECT value FROM json_each(?))",
                   "ss", source, json_text(txn_arena(t), kept)));
     changes->removed += (int)sql_changes(t);
+}
+
+/* The audit log, and thus the event stream, show this like the change of any other block. */
+void quarantine_follow(struct txn *t, int64_t repo_id, const json_t *quarantine)
+{
+    const char *package = arg_text(quarantine, "package");
+    struct arena *a = txn_arena(t);
+    struct block_changes changes = { 0 };
+
+    if (!package)
+        return;
+    bool is_on = json_flag_at(quarantine, "on");
+    const char *type = sql_text(t, a, "SELECT type FROM repository WHERE id = ?", repo_id);
+    const char *name = sql_text(t, a, "SELECT name FROM repository WHERE id = ?", repo_id);
+    const struct block_subject subject = { type_family(a, type), package_key(a, type, package), package, "*",
+                                           NULL };
+    const char *source = arena_printf(a, QUARANTINE "%lld-%s", (long long)repo_id, subject.key);
+    const char *reason = arena_printf(a, "QUARANTINED by the upstream of '%.100s' as possible malware", name);
+
+    blocks_replace(t, source, reason, &subject, is_on ? 1 : 0, &changes);
+    if (changes.added || changes.removed)
+        audit_append(t, &(struct audit_entry){ .actor = source,
+                                               .action = is_on ? "block.add" : "block.remove",
+                                               .type = "block",
+                                               .resource = package });
 }
 
 /* For a block about one registry: the proxies of its format that have no remote on that host. */

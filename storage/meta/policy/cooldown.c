@@ -103,7 +103,7 @@ bool cooldown_lacks_dates(struct meta_reader *r, int64_t repo_id)
     " UNION ALL SELECT k.package, k.versions, '*', k.kind, k.reason, k.created_ms, k.until_ms, k.kind, "     \
     "k.key, k.id FROM block k" OF_ALL(+) " ORDER BY " order " LIMIT ?4 OFFSET ?5"
 #define OF_ALL(plus)                                                                                         \
-    " WHERE " NOT_OF_FEED " AND " #plus                                                                      \
+    " WHERE " NOT_OF_FEED " AND " NOT_A_PART " AND " #plus                                                   \
     "k.until_ms > ?1 AND (?3 IS NULL OR k.package LIKE ?3 ESCAPE '\\' OR k.versions LIKE "                   \
     "?3 ESCAPE '\\')"
 #define BOTH(q, from, up, down) ((q)->descending ? PAGE(from, down) : PAGE(from, up))

@@ -193,6 +193,23 @@ def test_a_rebuilt_chart_replaces_the_served_one_after_its_cooldown(bench):
     assert_serves(second)
 
 
+def test_a_served_chart_stays_when_its_rebuild_is_blocked(bench):
+    def offer(data):
+        entry = {"version": "1.0.0", "urls": ["lib.tgz"], "digest": sha256(data)}
+        bench.offer("index.yaml", {"entries": {"lib": [entry]}})
+        bench.up.files["lib.tgz"] = data
+
+    good, bad = chart("lib", "1.0.0"), chart("lib", "1.0.0", "description: rebuilt\n")
+    proxy = bench.proxy("helm")
+    bench.block(digest=sha256(bad))
+    for data in (good, bad):
+        offer(data)
+        (entry,) = bench.admin.get(f"/{proxy}/index.yaml").json()["entries"]["lib"]
+        assert entry["digest"] == sha256(good)
+        assert bench.admin.get(f"/{proxy}/{entry['urls'][0]}").body == good
+        wait_until_stored(bench.admin, proxy)
+
+
 def test_a_later_release_does_not_bring_an_unpublished_version_back(bench):
     def listed(versions):
         old_and_new(bench.up, "lib", {version: ago(days) for version, days in versions.items()})

@@ -15,6 +15,10 @@
  * Sources: `by` is a user's name, "feed:ID" or "indicator:ID" (meta/policy/threat.h); user names have no
  * colon.
  *          A source changes only its own blocks.
+ *          An upstream's quarantine is a feed's block that applies only to its proxy. artifact.cache adds or
+ *          removes it, if it has `quarantine`: {package, on}.
+ * Parts:   block.add also blocks the other names of its subject (block_part.h), and so does block.change with
+ *          `widen`.
  * Lookups: by kind and key, which is the order of the table, so they cost the same with any number of
  *          blocks. GEN_BLOCK tells caches about changes.
  * Threads: the reader's. */

@@ -71,6 +71,7 @@ struct notation {
     struct written (*parent)(struct arena *a, const char *name);
     /* The other name under which public registries serve the same package, or NULL. */
     const char *(*synonym)(struct arena *a, const char *name);
+    bool has_sources; /* A name can also be that of a source package (meta/artifacts/source_package.h). */
 };
 
 /* Divides "NAME@VERSIONS", "NAME:VERSION", "NAME VERSIONS" and "NAME>=VERSION". */

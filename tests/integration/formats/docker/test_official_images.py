@@ -29,7 +29,7 @@ def statuses(bench, repo, name):
 def test_a_block_applies_to_both_names_but_not_to_our_own_namesake(bench, prefix):
     name, proxy, hosted = official_image(bench), bench.proxy("docker"), bench.repository("docker")
     for spelled in name, f"library/{name}":
-        push_image(bench.admin, f"{hosted}/{spelled}", "1")
+        push_image(bench.admin, f"{hosted}/{spelled}", "1", spelled.encode())
     assert statuses(bench, proxy, name) == [200, 200]
     bench.block(format="docker", package=prefix + name, versions="1")
     assert statuses(bench, proxy, name) == [403, 403]

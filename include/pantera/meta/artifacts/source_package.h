@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The source packages from which the binaries of deb, rpm and apk repositories were built. Distributions name
+ * their advisories after them. As one text, a source package is "NAME VERSION".
+ * Ops:     artifact.commit, artifact.cache and upstream.seen store a binary's source if they have
+ *          `built_from`: {package, version, source}. The row outlives the file, as its downloads do.
+ * Threads: the reader's. */
+#ifndef PANTERA_META_SOURCE_PACKAGE_H
+#define PANTERA_META_SOURCE_PACKAGE_H
+
+#include "pantera/base/arena.h"
+#include "pantera/meta.h"
+
+struct binary_package {
+    int64_t repo_id;
+    const char *repo; /* NULL: it is deleted */
+    const char *key, *version, *source_version;
+};
+/* Calls `each` for the binaries of a source package in all repositories. Strings are valid until it
+ * returns. */
+void binaries_each(struct meta_reader *r, const char *family, const char *source,
+                   void (*each)(const struct binary_package *binary, void *arg), void *arg);
+bool source_package_is_known(struct meta_reader *r, int64_t repo_id, const char *key, const char *version);
+/* True if a downloaded binary was stored before the upgrade, and its source package is still unknown. */
+bool source_packages_are_missing(struct meta_reader *r, const char *family, int64_t upgraded_ms);
+
+#endif

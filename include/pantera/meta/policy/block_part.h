@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A block reaches its subject under other names too. Each such name is a *part* of the block:
+ *
+ *   the block names        its parts
+ *   tags of an image       the digests that the tags had when it was added, with their own platforms
+ *   a deb, rpm or apk      the source package of that name, and so everything that was built from it
+ *
+ * A part is a row of `block` that is enforced like any other. It follows its block's reason, end and
+ * exemptions, is removed with it, and is not listed by itself. Blocks from before 0.9.0 have no parts.
+ * Threads: the reader's. */
+#ifndef PANTERA_META_BLOCK_PART_H
+#define PANTERA_META_BLOCK_PART_H
+
+#include "pantera/meta/policy/block.h"
+
+struct block_parts {
+    struct block_subject *list; /* of a digest, `package` is the image's name, and `versions` is the tag */
+    unsigned count;
+};
+
+/* The parts that a block has. */
+struct block_parts block_parts_of(struct meta_reader *r, struct arena *a, const struct block *b);
+/* The parts that it would get if it were added now. */
+struct block_parts block_parts_find(struct meta_reader *r, struct arena *a, const struct block *b);
+/* True if somebody's block is in force and has no parts, although it would get some. */
+bool block_is_narrow(struct meta_reader *r, struct arena *a, const struct block *b);
+/* The ids of all such blocks, as a JSON array that the arena owns. */
+json_t *blocks_narrow(struct meta_reader *r, struct arena *a);
+
+/* The kind of the parts that name the source packages of a format. NULL: the format has none. */
+const char *block_source_kind(struct arena *a, const char *type);
+/* Calls `each` for the blocks that reach the package `key` ("": any) of a repository through its source
+ * package: once for each version that the repository has stored, and as if the block named that version. */
+void blocks_of_binaries(struct meta_reader *r, int64_t repo_id, const char *type, const char *key,
+                        void (*each)(const struct block *b, void *arg), void *arg);
+
+#endif
