@@ -126,9 +126,10 @@ const char *block_part_exempt(struct meta_reader *r, struct arena *a, const stru
 
 const char *block_source_kind(struct arena *a, const char *type)
 {
-    const struct notation *notation = type_rules(type)->notation;
+    const struct meta_format *rules = type_rules(type);
+    bool has_sources = rules && rules->notation && rules->notation->has_sources;
 
-    return notation && notation->has_sources ? arena_printf(a, "%s-source", type_family(a, type)) : NULL;
+    return has_sources ? arena_printf(a, "%s-source", type_family(a, type)) : NULL;
 }
 
 struct binary_search {
