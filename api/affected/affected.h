@@ -94,13 +94,20 @@ struct download_label {
     json_t *item;                /* describes the version */
     const int64_t *platform_ids; /* An index omits the clients that also pulled one of these platforms. */
     unsigned platform_count;
+    int64_t from_ms, until_ms; /* when the version had the content that was asked for; 0: no limit */
 };
+/* False if the client has downloaded the version only while it had other content. */
+bool download_is_in_period(const struct download_record *d, const struct download_label *label);
 /* Takes the label's item. */
 void affected_downloads_want(struct affected *f, int64_t version_id, struct download_label label);
 void affected_downloads_list(struct affected *f);
 
 /* digests.c */
 void affected_digests_search(struct affected *f);
+/* Reads "sha256:HEX". */
+bool digest_decode(const char *digest, unsigned char ret[32]);
+/* A search of its own, for the downloads of the keys of `digests`. Its labels are download_labels. */
+struct download_search *digest_downloads_find(struct affected *f, json_t *digests);
 
 /* file_names.c. Returns what a user's name stands for, as an object of {package, versions}. */
 json_t *affected_name_resolve(struct affected *f, const char *family, const char *name, const char *versions);

@@ -2,7 +2,8 @@
 /* POST /affected/contain: revokes credentials and blocks releases. It acts on exactly the items of the
  * request, which a person has seen and confirmed, and never searches for more.
  *
- * Each item is one ordinary operation, so it has its own entry in the audit log, and can be undone by itself.
+ * A release is blocked by its digests, which reach every copy under any name, and no namesake. Each
+ * credential and digest is one ordinary operation, with its own entry in the audit log, and can be undone.
  * Credentials come first, so that nothing more can be published. A failed item does not stop the others. */
 #include <string.h>
 
@@ -13,7 +14,9 @@
 
 struct containment {
     json_t *credentials, *releases; /* the request's items, which get their outcomes */
+    const char *campaign;           /* as it is stored, or NULL */
     size_t position;                /* in both lists, one after the other */
+    size_t step;                    /* of that item: a release has one for each digest */
     json_t *item;                   /* whose operation is running */
     const char *outcome;            /* of that operation, if it succeeds */
 };
@@ -65,31 +68,19 @@ static enum err credential_plan(struct http_request *req, const json_t *item, st
     return OK;
 }
 
-static enum err release_plan(struct http_request *req, json_t *item, struct operation *ret, struct why *why)
+/* An earlier block keeps its reason and its campaigns, and loses its end and its exemptions. */
+static void digest_plan(struct http_request *req, const struct containment *c, const char *digest,
+                        struct operation *ret)
 {
-    struct meta_reader *r = worker_of(req)->reader;
-    const char *repository = json_get_text(item, "repository");
-    const json_t *body = req->call->body;
-    struct repository_row repo;
-    const struct hosted_release release = { &repo, json_get_text(item, "package"),
-                                            json_string_at(item, "version") };
-    json_t *args;
+    struct digest_block block = digest_block_get(worker_of(req)->reader, &req->arena, digest);
+    const char *reason = block.reason ? block.reason : json_get_text(req->call->body, "reason");
 
-    if (repository_get(r, &req->arena, repository, &repo) != OK || !repo.storage || type_is_proxy(repo.type))
-        return fail(why, ERR_NOT_FOUND, "hosted repository '%.100s' not found", repository);
-    int64_t block_id = release_block_find(r, &req->arena, release);
-    if (block_id) {
-        json_object_set_new(item, "block", json_integer(block_id));
-        return OK;
-    }
-    enum err e = release_block_make(r, &req->arena, release, &args, why);
-    if (e != OK)
-        return e;
-    json_object_update_missing_new(
-        args, json_pack("{s:s, s:s, s:s*}", "reason", json_get_text(body, "reason"), "by",
-                        principal_of(req)->name, "campaign", json_string_at(body, "campaign")));
-    *ret = (struct operation){ "block.add", "blocked", json_deep_copy(args) };
-    return OK;
+    if (block.is_complete && (!c->campaign || json_has_text(block.campaigns, c->campaign)))
+        json_array_append_new(json_object_get(c->item, "blocks"), json_integer(block.id));
+    else
+        *ret = (struct operation){ "block.add", "blocked",
+                                   json_pack("{s:s, s:s, s:s, s:s*}", "digest", digest, "reason", reason,
+                                             "by", principal_of(req)->name, "campaign", c->campaign) };
 }
 
 static void failure_note(json_t *item, const struct why *why)
@@ -113,49 +104,72 @@ static void on_proposed(struct http_request *req, enum err e, const struct why *
     if (e != OK) {
         failure_note(c->item, why);
     } else {
-        json_object_set_new(c->item, "outcome", json_string(c->outcome));
-        if (json_object_get(c->item, "package"))
-            json_object_set(c->item, "block", json_object_get(result, "id"));
+        if (!json_object_get(c->item, "message"))
+            json_object_set_new(c->item, "outcome", json_string(c->outcome));
+        if (json_object_get(c->item, "blocks"))
+            json_array_append(json_object_get(c->item, "blocks"), json_object_get(result, "id"));
     }
     containment_continue(req, c);
 }
 
-static void containment_continue(struct http_request *req, struct containment *c)
+/* Plans the next step, and moves past it. */
+static struct operation step_plan(struct http_request *req, struct containment *c)
 {
     size_t credential_count = json_array_size(c->credentials);
+    struct operation operation = { 0 };
+    struct why why;
 
-    while (c->position < credential_count + json_array_size(c->releases)) {
-        struct operation operation = { 0 };
-        size_t position = c->position++;
-        struct why why;
-        enum err e;
+    if (c->position < credential_count) {
+        c->item = json_array_get(c->credentials, c->position++);
+        if (credential_plan(req, c->item, &operation, &why) != OK)
+            failure_note(c->item, &why);
+        return operation;
+    }
+    c->item = json_array_get(c->releases, c->position - credential_count);
+    const json_t *digests = json_object_get(c->item, "digests");
+    if (c->step == 0)
+        json_object_set_new(c->item, "blocks", json_array());
+    digest_plan(req, c, json_string_value(json_array_get(digests, c->step++)), &operation);
+    if (c->step == json_array_size(digests)) {
+        c->position++;
+        c->step = 0;
+    }
+    return operation;
+}
 
-        if (position < credential_count) {
-            c->item = json_array_get(c->credentials, position);
-            e = credential_plan(req, c->item, &operation, &why);
-        } else {
-            c->item = json_array_get(c->releases, position - credential_count);
-            e = release_plan(req, c->item, &operation, &why);
-        }
+static void containment_continue(struct http_request *req, struct containment *c)
+{
+    while (c->position < json_array_size(c->credentials) + json_array_size(c->releases)) {
+        struct operation operation = step_plan(req, c);
+
         if (operation.args) {
             c->outcome = operation.outcome;
             auth_propose(req, operation.name, operation.args, on_proposed, c);
             return;
         }
-        if (e != OK)
-            failure_note(c->item, &why);
-        else
+        if (!json_object_get(c->item, "outcome"))
             json_object_set_new(c->item, "outcome", json_string("unchanged"));
     }
     /* "unchanged" comes from the replica, so the response needs the lease. */
     reply_json(req, 200, json_pack("{s:O, s:O}", "credentials", c->credentials, "releases", c->releases));
 }
 
+static bool has_valid_digests(const json_t *release)
+{
+    const json_t *digests = json_object_get(release, "digests"), *digest;
+    unsigned char sha256[32];
+    size_t i;
+
+    json_array_foreach (digests, i, digest)
+        if (!json_is_string(digest) || !digest_decode(json_string_value(digest), sha256))
+            return false;
+    return json_array_size(digests) > 0;
+}
+
 /* A mistake in the request must be found before the first credential is revoked. */
-static enum err request_check(struct http_request *req, struct why *why)
+static enum err request_check(struct http_request *req, const char **ret_campaign, struct why *why)
 {
     const json_t *body = req->call->body, *item;
-    const char *campaign;
     size_t i;
 
     if (strpbrk(json_get_text(body, "reason"), "\r\n") || strlen(json_get_text(body, "reason")) > 500)
@@ -165,7 +179,11 @@ static enum err request_check(struct http_request *req, struct why *why)
         if ((id.kind == SUSPECT_TOKEN) != (id.token_id != NULL))
             return fail_input(why, "token_id", "'token_id' is required for a token, and only for a token");
     }
-    return campaign_name_read(&req->arena, json_string_at(body, "campaign"), &campaign, why);
+    json_array_foreach (json_object_get(body, "releases"), i, item)
+        if (!has_valid_digests(item))
+            return fail_input(why, "digests",
+                              "'digests' must list SHA-256 digests, such as \"sha256:9f86d0...\"");
+    return campaign_name_read(&req->arena, json_string_at(body, "campaign"), ret_campaign, why);
 }
 
 /* False: the error response has been sent. auth_propose checks the permissions for each credential. */
@@ -189,7 +207,8 @@ static json_t *items_copy(struct http_request *req, const char *key)
 void affected_contain(struct http_request *req)
 {
     struct why why;
-    enum err e = request_check(req, &why);
+    const char *campaign = NULL;
+    enum err e = request_check(req, &campaign, &why);
 
     if (e != OK) {
         reply_fail(req, e, &why);
@@ -198,6 +217,7 @@ void affected_contain(struct http_request *req)
     if (json_array_size(json_object_get(req->call->body, "releases")) > 0 && !may_block(req))
         return;
     const struct containment c = { .credentials = items_copy(req, "credentials"),
-                                   .releases = items_copy(req, "releases") };
+                                   .releases = items_copy(req, "releases"),
+                                   .campaign = campaign };
     containment_continue(req, arena_memdup(&req->arena, &c, sizeof c));
 }

@@ -35,6 +35,11 @@ void affected_downloads_want(struct affected *f, int64_t version_id, struct down
         download_search_add(f->downloads, label.platform_ids[i], NULL);
 }
 
+bool download_is_in_period(const struct download_record *d, const struct download_label *label)
+{
+    return d->last_ms >= label->from_ms && (!label->until_ms || d->first_ms <= label->until_ms);
+}
+
 static const char *user_of(const struct download_record *d)
 {
     return d->user && *d->user ? d->user : NULL;
@@ -125,6 +130,8 @@ static void on_download(const struct download_record *d, void *version_label, vo
     struct listing *l = arg;
     struct affected *f = l->affected;
 
+    if (!download_is_in_period(d, label))
+        return;
     if (label->list == LIST_HOSTED) {
         const char *repo = json_string_at(label->item, "repository");
         json_object_set_new(f->gaps.hosted_repos, repo ? repo : "a deleted repository", json_null());
@@ -135,7 +142,7 @@ static void on_download(const struct download_record *d, void *version_label, vo
         if (download_search_has(f->downloads, label->platform_ids[i]))
             return;
     if (f->spread && label->list == LIST_DOWNLOADS)
-        spread_download_add(f->spread, d);
+        spread_download_add(f->spread, d, label);
     if (user_of(d))
         json_object_set_new(f->users[label->list], d->user, json_null());
     if (affected_item_count(f, label->list))

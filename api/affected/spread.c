@@ -3,7 +3,9 @@
  *
  *   1. spread_download_add makes a suspect of each downloader.
  *   2. runs_follow adds the other tokens of their CI runs, because a job can ask for more than one.
- *   3. suspect_follow reads each suspect's deeds. A deed that makes a credential exposes another suspect,
+ *   3. addresses_follow adds their owners' other credentials that were used from the same address, because a
+ *      machine often installs with one token and publishes with another.
+ *   4. suspect_follow reads each suspect's deeds. A deed that makes a credential exposes another suspect,
  *      which is then followed too.
  *
  * Whoever has downloaded a suspect's release is not a suspect. Most of those releases are harmless, and one
@@ -16,13 +18,17 @@
 #include "pantera/auth.h"
 #include "pantera/base/json.h"
 #include "pantera/meta/artifacts/manifest.h"
+#include "pantera/meta/artifacts/same_content.h"
 #include "pantera/meta/downloads/version_set.h"
 #include "pantera/meta/policy/file_name.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/image_type.h"
+#include "pantera/meta/repositories/repository.h"
 
 enum { SUSPECTS_MAX = 20000, AUDIT_ROWS_MAX = 200000, DEEDS_MAX = 50000 };
 enum { JOB_TOKEN_LIFETIME_MAX_MS = 12 * 3600 * 1000, ROUNDING_MS = SLOT_MINUTE + SLOT_SECOND };
+
+#define DIGEST_OF_NOTHING DIGEST_PREFIX "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
 struct spread *spread_new(struct affected *f, const struct principal *caller)
 {
@@ -34,6 +40,8 @@ struct spread *spread_new(struct affected *f, const struct principal *caller)
                               .caller_token_id = arena_strdup_or_null(f->arena, caller->token_id),
                               .suspect_index = json_in(f->arena, json_object()),
                               .runs = json_in(f->arena, json_object()),
+                              .addresses = json_in(f->arena, json_object()),
+                              .new_digests = json_in(f->arena, json_object()),
                               .deed_keys = json_in(f->arena, json_object()),
                               .budget = AUDIT_ROWS_MAX,
                               .first_ms = INT64_MAX };
@@ -62,6 +70,11 @@ static const char *suspect_key(struct arena *a, struct credential_name id)
     return arena_printf(a, "%d %s", id.kind, id.token_id ? id.token_id : id.name);
 }
 
+bool spread_has_suspect(const struct spread *s, struct credential_name id)
+{
+    return json_object_get(s->suspect_index, suspect_key(s->arena, id)) != NULL;
+}
+
 /* Adds `exposure` as a new suspect, or widens the period of the known one. It copies the names. */
 static struct suspect *suspect_expose(struct spread *s, struct arena *scratch, struct suspect exposure)
 {
@@ -73,8 +86,10 @@ static struct suspect *suspect_expose(struct spread *s, struct arena *scratch, s
             known->is_followed = false;
         known->first_ms = MIN(known->first_ms, exposure.first_ms);
         known->last_ms = MAX(known->last_ms, exposure.last_ms);
-        if (!exposure.source)
+        if (!exposure.source) {
             known->certain_ms = MIN(known->certain_ms, exposure.certain_ms);
+            known->is_doubtful &= exposure.is_doubtful;
+        }
         return known;
     }
     exposure.id.name = arena_strdup(s->arena, exposure.id.name);
@@ -123,15 +138,30 @@ static bool has_room_for(const struct spread *s, struct arena *scratch, struct c
            strcmp(credential_state(s->affected->reader, scratch, id), STATE_ACTIVE) == 0;
 }
 
-static void downloader_expose(struct spread *s, struct arena *scratch, const struct download_record *d)
+static void address_index(struct spread *s, const struct download_record *d, json_t *position)
 {
+    if (!json_object_get(s->addresses, d->user))
+        json_object_set_new_nocheck(s->addresses, d->user, json_object());
+    json_t *of_user = json_object_get(s->addresses, d->user);
+    if (!json_object_get(of_user, d->address))
+        json_object_set_new_nocheck(of_user, d->address, json_array());
+    json_array_append(json_object_get(of_user, d->address), position);
+}
+
+static void downloader_expose(struct spread *s, struct arena *scratch, const struct download_record *d,
+                              const struct download_label *label)
+{
+    bool began_earlier = d->first_ms < label->from_ms;
     const struct suspect exposure = { .id = { d->token ? SUSPECT_TOKEN : SUSPECT_ACCOUNT, d->user, d->token },
                                       .label = d->token_label,
                                       .job = state_read(scratch, d->job),
                                       .reason = EXPOSED_DOWNLOADED,
-                                      .first_ms = d->first_ms,
+                                      .first_ms = MAX(d->first_ms, label->from_ms),
                                       .last_ms = d->last_ms,
-                                      .certain_ms = MIN(d->last_ms, d->first_ms + ROUNDING_MS) };
+                                      .certain_ms = began_earlier
+                                                        ? d->last_ms
+                                                        : MIN(d->last_ms, d->first_ms + ROUNDING_MS),
+                                      .is_doubtful = began_earlier };
 
     if (!has_room_for(s, scratch, exposure.id)) {
         s->unfollowed++;
@@ -140,14 +170,18 @@ static void downloader_expose(struct spread *s, struct arena *scratch, const str
     struct suspect *suspect = suspect_expose(s, scratch, exposure);
     address_note(s, suspect, d->address);
     suspect->is_shared |= !d->address && !d->job; /* Without addresses, nobody can tell. */
-    s->first_ms = MIN(s->first_ms, d->first_ms);
+    s->first_ms = MIN(s->first_ms, exposure.first_ms);
 
+    json_t *position = json_object_get(s->suspect_index, suspect_key(scratch, suspect->id));
     const char *run = run_key(scratch, suspect->job);
     if (run && !json_object_get(s->runs, run))
-        json_object_set(s->runs, run, json_object_get(s->suspect_index, suspect_key(scratch, suspect->id)));
+        json_object_set(s->runs, run, position);
+    if (d->address)
+        address_index(s, d, position);
 }
 
-void spread_download_add(struct spread *s, const struct download_record *d)
+void spread_download_add(struct spread *s, const struct download_record *d,
+                         const struct download_label *label)
 {
     struct arena scratch;
 
@@ -157,7 +191,7 @@ void spread_download_add(struct spread *s, const struct download_record *d)
         s->anonymous++;
     } else {
         arena_init(&scratch);
-        downloader_expose(s, &scratch, d);
+        downloader_expose(s, &scratch, d, label);
         arena_release(&scratch);
     }
 }
@@ -170,7 +204,7 @@ bool suspect_is_certain(const struct suspect *suspect)
         if (suspect->reason != EXPOSED_CREATED || source->is_shared || suspect->made_ms < source->certain_ms)
             return false;
     }
-    return true;
+    return !suspect->is_doubtful;
 }
 
 bool deed_is_certain(const struct suspect *by, int64_t time_ms)
@@ -270,23 +304,68 @@ static bool is_routine(const struct trail_step *step)
     return strcmp(step->change.effect, "artifact.commit") == 0; /* only an index has changed */
 }
 
-/* The digest that an entry has given to the tag at `path`. Each kind of entry has it in another place. */
-static const char *tag_digest(const struct visit *v, const char *path)
+/* The digest that an entry has given to the file or tag at `path`, or NULL. Each kind of entry has it in
+ * another place, and a large commit states only its first files. */
+static const char *stated_digest(const struct visit *v, const char *path)
 {
     const json_t *state = state_read(v->scratch, v->step->after);
 
     if (json_object_get(state, path))
         state = json_object_get(state, path);
+    else if (strcmp(v->step->action, "artifact.commit") == 0)
+        return NULL;
     if (json_string_at(state, "sha256"))
         return arena_printf(v->scratch, DIGEST_PREFIX "%s", json_get_text(state, "sha256"));
-    return json_get_text(state, "digest");
+    return json_string_at(state, "digest");
+}
+
+static const char *path_of(const struct deed *deed)
+{
+    const char *slash = strchr(deed->resource, '/');
+
+    return slash ? slash + 1 : "";
+}
+
+/* `repo_id` is 0 if the repository is deleted. */
+static const char *written_digest(const struct visit *v, int64_t repo_id, const char *path)
+{
+    const char *digest = stated_digest(v, path);
+
+    if (digest)
+        return digest;
+    const char *hex = trail_file_sha256(v->spread->affected->reader, v->scratch, v->step, repo_id, path);
+    return hex ? arena_printf(v->scratch, DIGEST_PREFIX "%s", hex) : NULL;
+}
+
+struct type_search {
+    struct arena *arena;
+    const char *path, *type;
+};
+
+static void on_copy(const struct content_copy *copy, void *arg)
+{
+    struct type_search *search = arg;
+
+    if (!type_is_proxy(copy->type) && strcmp(copy->path, search->path) == 0)
+        search->type = arena_strdup(search->arena, copy->type);
+}
+
+/* The log does not say which type a deleted repository had, but the remaining copies of its file do. */
+static const char *former_type(const struct visit *v, const struct deed *deed)
+{
+    struct type_search search = { v->scratch, path_of(deed), "" };
+    unsigned char sha256[32];
+
+    if (deed->digest && digest_decode(deed->digest, sha256))
+        content_copies_each(v->spread->affected->reader, sha256, on_copy, &search);
+    return search.type;
 }
 
 /* Says which release a stored file belongs to. A tag can move, so an image's release is its digest.
  * False: the file only accompanies a release, as an index or a layer does, or it was there already. */
 static bool file_classify(const struct visit *v, const char *type, struct deed *deed)
 {
-    const char *slash = strchr(deed->resource, '/'), *path = slash ? slash + 1 : "";
+    const char *path = path_of(deed);
 
     /* An entry names no package if the upload has repeated a stored file. */
     if (!deed->package && (type_names_paths(type) || type_has_images(type)))
@@ -300,14 +379,15 @@ static bool file_classify(const struct visit *v, const char *type, struct deed *
     if (type_has_images(type)) {
         struct image_reference image = image_reference_at(v->scratch, path);
         deed->package = image.package;
-        deed->version = image.is_tag ? tag_digest(v, path) : image.version;
+        deed->version = image.is_tag ? deed->digest : image.version;
         deed->tag = image.is_tag ? image.version : NULL;
         deed->kind = image.is_tag ? DEED_TAG : DEED_RELEASE;
         return image.package != NULL;
     }
     if (deed->package && deed->version)
         return true;
-    deed->kind = DEED_OTHER;
+    deed->package = path; /* such as a jar outside a version's folder */
+    deed->version = NULL;
     return file_identify(v->scratch, type, path).kind == FILE_CODE;
 }
 
@@ -320,17 +400,21 @@ static bool change_classify(const struct visit *v, struct deed *deed)
                    strcmp(change->effect, "artifact.put") == 0 || strcmp(change->effect, "import.put") == 0;
     bool is_tag = strcmp(change->effect, "tag.set") == 0;
     struct repository_row repo = { .type = "" };
-    int64_t repo_id;
+    int64_t repo_id = 0;
 
     if (!is_file && !is_tag)
         return true;
     deed->repository = audit_repository_now(r, v->scratch, change->repository, deed->seq, &repo_id);
+    if (is_file || !change->tag)
+        deed->digest = written_digest(v, repo_id, path_of(deed));
     if (deed->repository)
         (void)repository_get(r, v->scratch, deed->repository, &repo);
+    else
+        repo.type = former_type(v, deed);
     if (is_tag && change->tag)
         deed->kind = DEED_TAG;
-    else if (!deed->repository)
-        deed->kind = is_file && change->version ? DEED_RELEASE : DEED_OTHER;
+    else if (!*repo.type)
+        deed->kind = is_file && change->package ? DEED_RELEASE : DEED_OTHER;
     else if (type_is_proxy(repo.type) || !file_classify(v, repo.type, deed))
         return false;
     if (deed->kind != DEED_OTHER)
@@ -352,6 +436,19 @@ static const char *deed_subject(const struct visit *v, const struct deed *deed)
     return arena_printf(v->scratch, "%s/%s %s", repository, deed->package, deed->version);
 }
 
+/* A release can have files that others have too, such as an unchanged license, and those must stay. The
+ * content of the question itself is bad, whenever it came. */
+static bool is_new(const struct spread *s, const struct deed *deed)
+{
+    unsigned char sha256[32];
+
+    if (!digest_decode(deed->digest, sha256) || strcmp(deed->digest, DIGEST_OF_NOTHING) == 0)
+        return false;
+    int64_t arrival_ms = content_arrival_ms(s->affected->reader, sha256);
+    return !arrival_ms || arrival_ms >= deed->by->first_ms ||
+           json_object_get(s->affected->digests, deed->digest);
+}
+
 /* Steps arrive newest first, so a deed that was repeated has its latest time. */
 static void deed_add(const struct visit *v)
 {
@@ -370,8 +467,10 @@ static void deed_add(const struct visit *v)
         return;
     const char *action = deed.kind == DEED_TAG ? "tag.set" : step->change.effect;
     const char *subject = deed_subject(v, &deed);
-    const char *key =
-        arena_printf(v->scratch, "%s %s %s", suspect_key(v->scratch, deed.by->id), action, subject);
+    const char *key = arena_printf(v->scratch, "%s %s %s %s", suspect_key(v->scratch, deed.by->id), action,
+                                   subject, deed.digest ? deed.digest : "");
+    if (deed.kind == DEED_RELEASE && deed.digest && is_new(s, &deed))
+        json_object_set_new(s->new_digests, deed.digest, json_null());
     if (json_object_get(s->deed_keys, key))
         return;
     if (s->deed_count == DEEDS_MAX) {
@@ -379,6 +478,8 @@ static void deed_add(const struct visit *v)
         return;
     }
     json_object_set_new_nocheck(s->deed_keys, key, json_null());
+    s->unknown_releases += deed.kind == DEED_RELEASE && !deed.digest;
+    deed.digest = arena_strdup_or_null(s->arena, deed.digest);
     deed.action = arena_strdup(s->arena, action);
     deed.resource = arena_strdup(s->arena, subject);
     deed.repository = arena_strdup_or_null(s->arena, deed.repository);
@@ -446,6 +547,45 @@ static void runs_follow(struct spread *s)
     s->is_cut |= trail.is_cut;
 }
 
+struct owner_visit {
+    struct spread *spread;
+    const char *user;
+    json_t *addresses; /* of that user, as in struct spread */
+};
+
+/* Only a token that existed at the download counts, so its replacement is clean. A job has no password. */
+static void on_use(const struct credential_use *use, void *arg)
+{
+    const struct owner_visit *v = arg;
+    const struct credential_name id = { use->token_id ? SUSPECT_TOKEN : SUSPECT_ACCOUNT, v->user,
+                                        use->token_id };
+    const json_t *position;
+    struct arena scratch;
+    size_t i;
+
+    arena_init(&scratch);
+    json_array_foreach (json_object_get(v->addresses, use->address), i, position) {
+        const struct suspect *source = suspect_at(v->spread, position);
+        if (use->created_ms > source->last_ms || use->ended_ms <= source->first_ms ||
+            (source->job && !use->token_id))
+            continue;
+        struct suspect neighbour = exposure_by(source, EXPOSED_SAME_ADDRESS, source->first_ms);
+        neighbour.last_ms = source->last_ms;
+        neighbour.id = id;
+        neighbour.label = use->token_label;
+        suspect_expose(v->spread, &scratch, neighbour);
+    }
+    arena_release(&scratch);
+}
+
+static void addresses_follow(struct spread *s)
+{
+    struct owner_visit visit = { .spread = s };
+
+    json_object_foreach (s->addresses, visit.user, visit.addresses)
+        credential_uses_each(s->affected->reader, visit.user, s->first_ms, on_use, &visit);
+}
+
 static void suspect_follow(struct spread *s, struct suspect *suspect)
 {
     struct meta_reader *r = s->affected->reader;
@@ -478,6 +618,7 @@ static void suspect_follow(struct spread *s, struct suspect *suspect)
 void spread_follow(struct spread *s)
 {
     runs_follow(s);
+    addresses_follow(s);
     for (bool has_followed = true; has_followed;) {
         has_followed = false;
         for (unsigned i = 0; i < s->suspect_count; i++) {

@@ -4,6 +4,8 @@
  *   suspect    a credential that has downloaded the version, or that another suspect has made
  *   exposure   the moment at which it did so, or was made
  *   deed       something that a suspect did after its exposure, according to the audit log
+ *   new        Content is new if a suspect has uploaded it, and the registry did not have it before that
+ *              suspect's exposure. A release is known by the digests of its new files.
  *   certain    We know that the infected machine did it. Otherwise, it only possibly did.
  *
  * Everything belongs to the arena of the request's search job. */
@@ -12,13 +14,18 @@
 
 #include "api/affected/affected.h"
 #include "pantera/meta/audit/trail.h"
-#include "pantera/meta/repositories/repository.h"
 
 struct principal;
 
 /* The download history does not tell a password from a session, so an account stands for both. */
 enum suspect_kind { SUSPECT_TOKEN, SUSPECT_ACCOUNT, SUSPECT_TRUST_RULE };
-enum exposure_reason { EXPOSED_DOWNLOADED, EXPOSED_CREATED, EXPOSED_CHANGED, EXPOSED_SAME_RUN };
+enum exposure_reason {
+    EXPOSED_DOWNLOADED,
+    EXPOSED_CREATED,
+    EXPOSED_CHANGED,
+    EXPOSED_SAME_RUN,
+    EXPOSED_SAME_ADDRESS
+};
 
 struct credential_name {
     enum suspect_kind kind;
@@ -40,6 +47,7 @@ struct suspect {
 
     const char *address; /* the first that we have seen, or NULL */
     bool is_shared;      /* other machines may have used it too */
+    bool is_doubtful;    /* its downloads may all have been of other content at the same path */
     bool is_followed, has_deeds;
 };
 
@@ -53,6 +61,7 @@ struct deed {
     const char *repository; /* its present name; NULL: it is deleted, or the deed is in no repository */
     const char *package, *version, *tag;
     const char *release_key; /* the same for all deeds about one release; NULL for DEED_OTHER */
+    const char *digest;      /* of the file of a DEED_RELEASE; NULL: we cannot tell */
 };
 
 struct spread {
@@ -64,6 +73,8 @@ struct spread {
     unsigned suspect_count;
     json_t *suspect_index; /* key → position in `suspects` */
     json_t *runs;          /* a CI run → position of a suspect that is one of its jobs */
+    json_t *addresses;     /* user → address → positions of the suspects that downloaded from there */
+    json_t *new_digests;   /* as keys */
     struct deed *deeds;
     unsigned deed_count;
     json_t *deed_keys;
@@ -71,14 +82,17 @@ struct spread {
     int64_t budget;                        /* the rows of the audit log that may still be read */
     int64_t first_ms;                      /* the earliest download by a suspect */
     int64_t anonymous, erased, unfollowed; /* downloads */
+    int64_t unknown_releases;              /* with files whose digests we cannot tell */
     bool is_cut;
 };
 
 /* spread.c. NULL: the caller may not see all of this. */
 struct spread *spread_new(struct affected *f, const struct principal *caller);
-void spread_download_add(struct spread *s, const struct download_record *d);
+void spread_download_add(struct spread *s, const struct download_record *d,
+                         const struct download_label *label);
 /* Finds all deeds, and the suspects that they have made. */
 void spread_follow(struct spread *s);
+bool spread_has_suspect(const struct spread *s, struct credential_name id);
 bool suspect_is_certain(const struct suspect *suspect);
 bool deed_is_certain(const struct suspect *by, int64_t time_ms);
 
@@ -93,16 +107,13 @@ const char *credential_state(struct meta_reader *r, struct arena *a, struct cred
 /* True if revoking the credential would sign the caller out. */
 bool credential_is_own(struct credential_name id, const char *caller, const char *caller_token_id);
 
-/* release_block.c. `version` is NULL for a generic file. */
-struct hosted_release {
-    const struct repository_row *repo;
-    const char *package, *version;
+/* digest_block.c: the block that users have put on a digest. */
+struct digest_block {
+    int64_t id;              /* 0: none is in force */
+    bool is_complete;        /* it never ends, and exempts no repository */
+    const char *reason;      /* or NULL */
+    const json_t *campaigns; /* an array of names, or NULL */
 };
-/* The id of a block that stops the release, or 0. */
-int64_t release_block_find(struct meta_reader *r, struct arena *a, struct hosted_release release);
-/* Makes the arguments of block.add for the release, in `a`. They have a reason only if an earlier block has
- * one that must stay. BAD_REQUEST: no block can name just this release. */
-enum err release_block_make(struct meta_reader *r, struct arena *a, struct hosted_release release,
-                            json_t **ret_args, struct why *why);
+struct digest_block digest_block_get(struct meta_reader *r, struct arena *a, const char *digest);
 
 #endif

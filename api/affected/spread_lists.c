@@ -33,7 +33,8 @@ static void credential_list(const struct spread *s, const struct suspect *suspec
     static const char *const reasons[] = { [EXPOSED_DOWNLOADED] = "downloaded",
                                            [EXPOSED_CREATED] = "created",
                                            [EXPOSED_CHANGED] = "changed",
-                                           [EXPOSED_SAME_RUN] = "same_run" };
+                                           [EXPOSED_SAME_RUN] = "same_run",
+                                           [EXPOSED_SAME_ADDRESS] = "same_address" };
     struct affected *f = s->affected;
     const char *state = credential_state(f->reader, s->arena, suspect->id);
 
@@ -62,18 +63,22 @@ static json_t *deed_json(const struct deed *deed)
                      "certainty", certainty_name(deed_is_certain(deed->by, deed->time_ms)));
 }
 
-static bool is_blocked(const struct spread *s, const struct deed *deed)
+/* A release is blocked, or in a campaign, only if all of its digests are. */
+static void release_digest_add(const struct spread *s, json_t *item, const char *digest)
 {
-    struct meta_reader *r = s->affected->reader;
-    struct repository_row repo;
-    struct arena scratch;
+    json_t *digests = json_object_get(item, "digests"), *campaigns = json_object_get(item, "campaigns");
 
-    arena_init(&scratch);
-    bool blocked =
-        deed->repository && repository_get(r, &scratch, deed->repository, &repo) == OK &&
-        release_block_find(r, &scratch, (struct hosted_release){ &repo, deed->package, deed->version }) != 0;
-    arena_release(&scratch);
-    return blocked;
+    if (json_has_text(digests, digest))
+        return;
+    struct digest_block block = digest_block_get(s->affected->reader, s->arena, digest);
+    if (json_array_size(digests) == 0)
+        json_array_extend(campaigns, (json_t *)block.campaigns);
+    for (size_t i = json_array_size(campaigns); i-- > 0;)
+        if (!json_has_text(block.campaigns, json_string_value(json_array_get(campaigns, i))))
+            json_array_remove(campaigns, i);
+    if (!block.is_complete)
+        json_object_set_new(item, "blocked", json_false());
+    json_array_append_new(digests, json_string(digest));
 }
 
 /* `releases` has an item for each release on the page, and null for the others. If several suspects have
@@ -82,7 +87,10 @@ static void release_list(const struct spread *s, const struct deed *deed, json_t
 {
     json_t *item = json_object_get(releases, deed->release_key);
 
+    if (json_is_null(item))
+        return;
     if (item) {
+        release_digest_add(s, item, deed->digest);
         if (deed_is_certain(deed->by, deed->time_ms) &&
             strcmp(json_get_text(item, "certainty"), certainty_name(false)) == 0)
             json_object_update_new(item, deed_json(deed));
@@ -92,9 +100,10 @@ static void release_list(const struct spread *s, const struct deed *deed, json_t
         json_object_set_new_nocheck(releases, deed->release_key, json_null());
         return;
     }
-    item = json_pack("{s:s?, s:o, s:o, s:[], s:b}", "repository", deed->repository, "package",
-                     text_json(deed->package), "version", text_json(deed->version), "tags", "blocked",
-                     is_blocked(s, deed));
+    item = json_pack("{s:s?, s:o, s:o, s:[], s:[], s:[], s:b}", "repository", deed->repository, "package",
+                     text_json(deed->package), "version", text_json(deed->version), "tags", "digests",
+                     "campaigns", "blocked", true);
+    release_digest_add(s, item, deed->digest);
     json_object_update_new(item, deed_json(deed));
     json_object_set_nocheck(releases, deed->release_key, item);
     json_array_append_new(s->affected->items[LIST_PUBLISHED], item);
@@ -126,17 +135,33 @@ static int deed_compare(const void *left, const void *right)
     return strcmp(a->resource, b->resource);
 }
 
+static bool has_new_content(const struct spread *s, const struct deed *deed)
+{
+    return deed->kind == DEED_RELEASE && deed->digest && json_object_get(s->new_digests, deed->digest);
+}
+
+/* A release without new content, such as a promoted one, is one change, however many files it has. */
+static bool is_change(const struct deed *deed, const json_t *releases, json_t *old_releases)
+{
+    if (deed->kind != DEED_RELEASE)
+        return true;
+    if (json_object_get(releases, deed->release_key) || json_object_get(old_releases, deed->release_key))
+        return false;
+    json_object_set_new_nocheck(old_releases, deed->release_key, json_null());
+    return true;
+}
+
 static void deeds_list(const struct spread *s)
 {
-    json_t *releases = json_in(s->arena, json_object());
+    json_t *releases = json_in(s->arena, json_object()), *old_releases = json_in(s->arena, json_object());
 
     if (s->deed_count > 0)
         qsort(s->deeds, s->deed_count, sizeof *s->deeds, deed_compare);
     for (unsigned i = 0; i < s->deed_count; i++)
-        if (s->deeds[i].kind == DEED_RELEASE)
+        if (has_new_content(s, &s->deeds[i]))
             release_list(s, &s->deeds[i], releases);
     for (unsigned i = 0; i < s->deed_count; i++)
-        if (s->deeds[i].kind != DEED_RELEASE)
+        if (is_change(&s->deeds[i], releases, old_releases))
             change_list(s, &s->deeds[i], releases);
 }
 
@@ -177,7 +202,37 @@ static void audit_gaps(const struct spread *s)
     if (audit_lacks_changes(f->reader, s->first_ms))
         gap_add(f, "audit", json_string("what the downloaders published before the upgrade to 0.7.0"));
     if (has_build_cache(f))
-        gap_add(f, "audit", json_string("uploads to build caches, which the audit log does not record"));
+        gap_add(f, "caches", json_string("uploads to build caches, which the audit log does not record"));
+}
+
+struct victims {
+    const struct spread *spread;
+    json_t *keys;
+};
+
+static void on_release_download(const struct download_record *d, void *label, void *arg)
+{
+    const struct victims *v = arg;
+    const struct credential_name id = { d->token ? SUSPECT_TOKEN : SUSPECT_ACCOUNT, d->user ? d->user : "",
+                                        d->token };
+    const char *key = d->token ? d->token : id.name;
+
+    if (download_is_in_period(d, label) && !spread_has_suspect(v->spread, id))
+        json_object_set_new_nocheck(v->keys, *key || !d->address ? key : d->address, json_null());
+}
+
+static void victim_gaps(const struct spread *s)
+{
+    struct victims victims = { s, json_in(s->arena, json_object()) };
+
+    download_search_run(digest_downloads_find(s->affected, s->new_digests), on_release_download, &victims);
+    if (json_object_size(victims.keys) > 0)
+        gap_add(
+            s->affected, "victims",
+            json_sprintf(
+                "what those who downloaded the exposed credentials' releases did afterwards "
+                "(downloaders: %zu); run `pantera contain` with --campaign, and then ask for that campaign",
+                json_object_size(victims.keys)));
 }
 
 static void spread_gaps(const struct spread *s)
@@ -196,6 +251,14 @@ static void spread_gaps(const struct spread *s)
         gap_add(f, "spread",
                 json_string("some of what the downloaders did afterwards, because there is too much for one "
                             "query; ask for fewer packages or versions"));
+    if (s->unknown_releases > 0)
+        gap_add(f, "uploads",
+                json_sprintf(
+                    "copies of files that exposed credentials uploaded, and that were replaced or deleted "
+                    "before their digests could be read (releases: %lld)",
+                    (long long)s->unknown_releases));
+    if (json_object_size(s->new_digests) > 0)
+        victim_gaps(s);
     if (s->suspect_count > 0)
         audit_gaps(s);
 }

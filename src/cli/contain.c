@@ -8,14 +8,17 @@
 #include <unistd.h>
 
 #include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/meta/policy/threat_label.h"
 #include "src/cli/affected.h"
 
 enum { ITEMS_PER_REQUEST = 200, ROUNDS_MAX = 10 };
 
 struct containment {
     struct cli *cli;
-    json_t *planned; /* as keys: no item is tried twice */
-    json_t *report;  /* {credentials, releases}: the items of all rounds, with their outcomes */
+    const char *campaign; /* as the server stores it, or NULL */
+    json_t *planned;      /* as keys: no item is tried twice */
+    json_t *report;       /* {credentials, releases}: the items of all rounds, with their outcomes */
     unsigned failures;
 };
 
@@ -37,13 +40,26 @@ static json_t *item_name(const json_t *item)
     if (json_object_get(item, "kind"))
         return json_pack("{s:s, s:s, s:s*}", "kind", json_get_text(item, "kind"), "name",
                          json_get_text(item, "name"), "token_id", json_string_at(item, "token_id"));
-    return json_pack("{s:s, s:s, s:s*}", "repository", json_get_text(item, "repository"), "package",
-                     json_get_text(item, "package"), "version", json_string_at(item, "version"));
+    return json_pack("{s:O}", "digests", json_object_get(item, "digests"));
+}
+
+static const char *item_text(struct cli *cli, const json_t *item)
+{
+    const char *token_id = json_string_at(item, "token_id"), *version = json_string_at(item, "version");
+    const char *repository = json_string_at(item, "repository");
+
+    if (token_id)
+        return arena_printf(&cli->arena, "%s (%s)", credential_text(cli, item), token_id);
+    if (json_object_get(item, "kind"))
+        return credential_text(cli, item);
+    return arena_printf(&cli->arena, "%s%s%s in %s", json_get_text(item, "package"), version ? " " : "",
+                        version ? version : "", repository ? repository : "a deleted repository");
 }
 
 static void plan_add(struct containment *c, struct plan *plan, json_t *list, json_t *item)
 {
-    const char *key = json_text(&c->cli->arena, item_name(item));
+    struct arena *a = &c->cli->arena;
+    const char *key = arena_printf(a, "%s %s", item_text(c->cli, item), json_text(a, item_name(item)));
 
     if (cli_option(c->cli, "only-certain") && strcmp(json_get_text(item, "certainty"), "certainly") != 0) {
         plan->left_out++;
@@ -64,7 +80,8 @@ static struct plan plan_make(struct containment *c, const json_t *answer)
         if (strcmp(json_get_text(item, "state"), "active") == 0)
             plan_add(c, &plan, plan.credentials, item);
     json_array_foreach (items_of(answer, "published"), i, item)
-        if (!json_flag_at(item, "blocked") && json_string_at(item, "repository"))
+        if (!json_flag_at(item, "blocked") ||
+            (c->campaign && !json_has_text(json_object_get(item, "campaigns"), c->campaign)))
             plan_add(c, &plan, plan.releases, item);
     return plan;
 }
@@ -87,16 +104,17 @@ static void plan_print(struct cli *cli, const struct plan *plan)
 
 /* --- carrying it out --- */
 
-static const char *item_text(struct cli *cli, const json_t *item)
+/* "block 3" or "blocks 3, 4". */
+static const char *blocks_text(struct cli *cli, const json_t *ids)
 {
-    const char *token_id = json_string_at(item, "token_id"), *version = json_string_at(item, "version");
+    struct strbuf text = strbuf_in(&cli->arena);
+    const json_t *id;
+    size_t i;
 
-    if (token_id)
-        return arena_printf(&cli->arena, "%s (%s)", credential_text(cli, item), token_id);
-    if (json_object_get(item, "kind"))
-        return credential_text(cli, item);
-    return arena_printf(&cli->arena, "%s%s%s in %s", json_get_text(item, "package"), version ? " " : "",
-                        version ? version : "", json_get_text(item, "repository"));
+    strbuf_printf(&text, "block%s", json_array_size(ids) == 1 ? "" : "s");
+    json_array_foreach (ids, i, id)
+        strbuf_printf(&text, "%s %lld", i > 0 ? "," : "", (long long)json_integer_value(id));
+    return text.text;
 }
 
 static void outcome_tell(struct containment *c, const json_t *item)
@@ -106,9 +124,8 @@ static void outcome_tell(struct containment *c, const json_t *item)
     if (strcmp(outcome, "failed") == 0) {
         c->failures++;
         cli_say_tamed("%s was not contained: %s", text, json_get_text(item, "message"));
-    } else if (json_object_get(item, "block")) {
-        cli_tell(c->cli, "%s: %s (block %lld)", outcome, text,
-                 (long long)json_integer_value(json_object_get(item, "block")));
+    } else if (json_object_get(item, "blocks")) {
+        cli_tell(c->cli, "%s: %s (%s)", outcome, text, blocks_text(c->cli, json_object_get(item, "blocks")));
     } else {
         cli_tell(c->cli, "%s: %s", outcome, text);
     }
@@ -137,8 +154,9 @@ static int items_contain(struct containment *c, const char *list, const json_t *
         json_array_foreach (json_object_get(response, list), i, result) {
             json_t *item = json_array_get(items, first + i);
             json_object_update(item, result);
-            json_object_del(item, "state"); /* These two describe the time before. */
+            json_object_del(item, "state"); /* These describe the time before. */
             json_object_del(item, "blocked");
+            json_object_del(item, "campaigns");
             json_array_append(json_object_get(c->report, list), item);
             outcome_tell(c, item);
         }
@@ -156,15 +174,20 @@ static int plan_run(struct containment *c, const struct plan *plan)
 
 /* --- the command --- */
 
-static bool has_gap(const json_t *answer, const char *kind)
+/* Returns why a worm may still be at large after the plan has been carried out, or NULL. */
+static const char *shortfall_of(const json_t *answer)
 {
+    static const char *const kinds[] = { "credentials", "audit", "spread", "uploads", "downloads" };
     const json_t *gap;
     size_t i;
 
+    if (strcmp(json_get_text(answer, "verdict"), "none_found") == 0)
+        return "this registry has no record of what you asked for; check the name and the version";
     json_array_foreach (json_object_get(answer, "unchecked"), i, gap)
-        if (strcmp(json_get_text(gap, "kind"), kind) == 0)
-            return true;
-    return false;
+        for (size_t k = 0; k < sizeof kinds / sizeof *kinds; k++)
+            if (strcmp(json_get_text(gap, "kind"), kinds[k]) == 0)
+                return "not everything could be followed; handle what was not checked by hand";
+    return NULL;
 }
 
 /* Tells what is left for a person to do. */
@@ -181,7 +204,7 @@ static void rest_print(struct containment *c, const json_t *answer, const struct
         cli_print_json(c->report);
         return;
     }
-    if (json_object_size(c->planned) == 0)
+    if (json_object_size(c->planned) == 0 && !shortfall_of(answer))
         puts("There is nothing to revoke or block.");
     if (plan->left_out > 0)
         printf("Left out, because they are only possibly exposed: %u\n", plan->left_out);
@@ -193,7 +216,7 @@ static void rest_print(struct containment *c, const json_t *answer, const struct
     json_array_foreach (json_object_get(answer, "unchecked"), i, gap)
         cli_print_line(arena_printf(&cli->arena, "Not checked: %s", json_get_text(gap, "message")));
     if (json_array_size(items_of(answer, "credentials")) > 0)
-        puts("Not checked: other credentials on the same machines, and who has downloaded these releases");
+        puts("Not checked: other credentials on the same machines");
 }
 
 static bool options_fit(struct cli *cli, int argc)
@@ -238,7 +261,10 @@ static int rounds_run(struct containment *c, const char *word, struct package_li
         }
         if (is_dry_run || json_array_size(plan.credentials) + json_array_size(plan.releases) == 0) {
             rest_print(c, answer, &plan);
-            return c->failures > 0 || has_gap(answer, "spread") ? CLI_FAILED : CLI_OK;
+            const char *shortfall = shortfall_of(answer);
+            if (shortfall)
+                cli_say("the containment is incomplete: %s", shortfall);
+            return c->failures > 0 || shortfall ? CLI_FAILED : CLI_OK;
         }
         if ((code = plan_run(c, &plan)) != CLI_OK)
             return code;
@@ -255,9 +281,14 @@ int cli_contain(struct cli *cli, int argc, char **argv)
                              .report =
                                  json_in(&cli->arena, json_pack("{s:[], s:[]}", "credentials", "releases")) };
     struct package_list list = { 0 };
+    struct why why;
 
     if (!options_fit(cli, argc))
         return CLI_USAGE;
+    if (campaign_name_read(&cli->arena, cli_option(cli, "campaign"), &c.campaign, &why) != OK) {
+        cli_say("%s", why.text);
+        return CLI_FAILED;
+    }
     int code = argc ? CLI_OK : package_list_read(cli, LISTS_ONLY, &list);
     if (code != CLI_OK)
         return code;

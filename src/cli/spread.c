@@ -32,6 +32,8 @@ static const char *exposure_text(struct cli *cli, const json_t *credential)
         return json_flag_at(credential, "shared") ? "downloaded it; shared" : "downloaded it";
     if (strcmp(reason, "same_run") == 0)
         return "same CI run";
+    if (strcmp(reason, "same_address") == 0)
+        return arena_printf(&cli->arena, "same address as %s", credential_text(cli, source));
     return arena_printf(&cli->arena, "%s by %s", reason, credential_text(cli, source));
 }
 

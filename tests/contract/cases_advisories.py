@@ -84,9 +84,11 @@ def _(s):
 @case("POST /affected/contain", "200; 400")
 def _(s):
     body = {"reason": "worm", "credentials": [{"kind": "account", "name": s.name("nobody")}],
-            "releases": [{"repository": s.name("nowhere"), "package": "a", "version": "1.0.0"}]}
+            "releases": [{"digests": ["sha256:" + "c0" * 32]}]}
     answer = s.expect(200, "POST", "/affected/contain", body).json()
-    assert [item["outcome"] for item in answer["credentials"] + answer["releases"]] == ["unchanged", "failed"]
+    outcomes = [item["outcome"] for item in answer["credentials"] + answer["releases"]]
+    assert outcomes == ["unchanged", "blocked"]
+    s.expect(204, "DELETE", f"/blocks/{answer['releases'][0]['blocks'][0]}")
     s.expect(400, "POST", "/affected/contain", {})
 
 

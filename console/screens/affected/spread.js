@@ -46,11 +46,10 @@ const stateTag = (state) =>
 // --- containment ---
 
 /** @param {Json} item */
-const isPending = (item) => item.kind ? item.state === 'active' : Boolean(item.repository) && !item.blocked;
+const isPending = (item) => item.kind ? item.state === 'active' : !item.blocked;
 
 /** The fields by which the server knows an item. @param {Json} item */
-const itemName = ({kind, name, token_id, repository, package: packageName, version}) =>
-    kind ? {kind, name, token_id} : {repository, package: packageName, version: version ?? undefined};
+const itemName = ({kind, name, token_id, digests}) => kind ? {kind, name, token_id} : {digests};
 
 /**
  * Returns the credentials that still work, and then the releases that are not blocked. @param {string} path

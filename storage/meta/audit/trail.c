@@ -89,6 +89,49 @@ void trail_of_exchanges(struct meta_reader *r, struct trail *t, int64_t to_ms)
          t);
 }
 
+const char *trail_file_sha256(struct meta_reader *r, struct arena *a, const struct trail_step *step,
+                              int64_t repo_id, const char *path)
+{
+    return sql_text(r, a,
+                    "SELECT lower(hex(sha256)) FROM artifact f CROSS JOIN blob b ON b.id = f.blob_id "
+                    "WHERE repo_id = ?1 AND path = ?2 "
+                    "AND NOT EXISTS (SELECT 1 FROM audit_change WHERE resource = ?3 AND seq > ?4) "
+                    "AND NOT EXISTS (SELECT 1 FROM audit INDEXED BY audit_by_resource WHERE resource = ?3 "
+                    "AND seq > ?4 AND action IN ('artifact.put', 'artifact.commit', 'import.put'))",
+                    repo_id, path, step->change.resource, step->seq);
+}
+
+#define ENTRIES_OF_USER                                                                                      \
+    "SELECT seq, actor, address, resource_type FROM audit INDEXED BY audit_by_actor WHERE actor = ?1 "
+#define USES_IN_LOG                                                                                          \
+    "SELECT address, iif(" HAS_NO_API_TOKEN ", '', (SELECT token_id FROM audit_token WHERE seq = a.seq)) "   \
+    "FROM (" ENTRIES_OF_USER "AND seq >= ?2 UNION ALL "                                                      \
+    "SELECT * FROM (" ENTRIES_OF_USER "AND seq < ?2 ORDER BY seq DESC LIMIT 1000)) a "                       \
+    "WHERE resource_type = 'artifact'"
+
+void credential_uses_each(struct meta_reader *r, const char *user, int64_t from_ms,
+                          void (*each)(const struct credential_use *use, void *arg), void *arg)
+{
+    enum { USED_FROM, TOKEN_ID, LABEL, CREATED, ENDED };
+    struct sql *q =
+        sql_query(r,
+                  "SELECT address, t.id, t.label, t.created_ms, coalesce(revoked_ms, expires_ms, ?3) "
+                  "FROM (SELECT address, token FROM downloader WHERE user = ?1 AND origin IS NULL "
+                  "UNION " USES_IN_LOG ") u LEFT JOIN token t ON t.user = ?1 AND t.id = u.token "
+                  "WHERE u.token = '' OR (t.type = 'api' AND t.origin IS NULL)",
+                  user, audit_seq_at(r, from_ms), (int64_t)INT64_MAX);
+
+    while (sql_row(q)) {
+        const struct credential_use use = { .address = sql_str(q, USED_FROM, NULL),
+                                            .token_id = sql_str(q, TOKEN_ID, NULL),
+                                            .token_label = sql_str(q, LABEL, NULL),
+                                            .created_ms = sql_int(q, CREATED),
+                                            .ended_ms = sql_int(q, ENDED) };
+        each(&use, arg);
+    }
+    sql_end(q);
+}
+
 int64_t account_reset_ms(struct meta_reader *r, const char *user, int64_t after_ms, bool trusts_owner)
 {
     return sql_number(r,
@@ -96,7 +139,8 @@ int64_t account_reset_ms(struct meta_reader *r, const char *user, int64_t after_
                       "AND seq >= ?2 AND action GLOB 'user.*' AND actor <> 'system' AND (?3 OR actor <> ?1) "
                       "AND (action = 'user.delete' "
                       "OR new_value ->> 'password_version' <> old_value ->> 'password_version' "
-                      "OR new_value ->> 'enabled' > old_value ->> 'enabled') ORDER BY seq LIMIT 1",
+                      "OR (new_value ->> 'enabled' > old_value ->> 'enabled' "
+                      "AND new_value ->> 'provider' NOT IN ('local', 'ldap'))) ORDER BY seq LIMIT 1",
                       user, audit_seq_at(r, after_ms + 1), (int64_t)trusts_owner);
 }
 

@@ -15,7 +15,7 @@ import pytest
 from browser import use
 from command_line import FAILED, USAGE, Cli, admin_cli
 from download_record import BEHIND_INGRESS, SEES_DOWNLOADS, affected, downloads
-from drivers import Docker, Maven
+from drivers import FORMATS, Docker, Maven, Npm
 from job_issuer import GRANT, job_token, key_set, trust_rule
 from npm_clients import Home
 from npm_kit import api_token, publish, put_npm, put_proxy
@@ -56,12 +56,41 @@ def infect(admin, client, headers=None):
     return client
 
 
-def token_client(admin, label):
-    return Client(admin.node, token=api_token(admin, label))
+def token_client(owner, label):
+    return Client(owner.node, token=api_token(owner, label))
 
 
-def release(client, name, version="1.0.1", repo="npm"):
-    assert publish(client, name, version, repo=repo).status < 300
+def robot_token(admin, name, label="build"):
+    """Returns a new token of the service account `name`."""
+    admin.must("PUT", f"/service-accounts/{name}", {"roles": ["publisher"]})
+    return admin.must("POST", f"/service-accounts/{name}/tokens", {"label": label})["token"]
+
+
+def robot(admin, name, label="build"):
+    return Client(admin.node, token=robot_token(admin, name, label))
+
+
+def cli_with(admin, token):
+    cli = Cli(f"{admin.node.dir}/robot", admin_cli(admin.node).url)
+    cli.variables["PANTERA_TOKEN"] = token
+    return cli
+
+
+def put_repos(admin, kind, *names):
+    for name in names:
+        admin.must("PUT", f"/repositories/{name}", {"repo": {"type": kind, "storage": "default"}})
+
+
+def upload(client, path, content):
+    assert client.repo("PUT", path, content).status < 300
+
+
+def statuses(client, *paths):
+    return [client.repo("GET", path).status for path in paths]
+
+
+def release(client, name, version="1.0.1", repo="npm", content="x"):
+    assert Npm().publish(client, repo, name, version, content).status < 300
 
 
 def status_of(admin, name, version="1.0.1", repo="npm"):
@@ -111,9 +140,7 @@ def test_the_drill_takes_the_three_commands_of_the_manual(make_cluster, make_nod
     admin.put_role("publisher", PUBLISHER)
     homes = {}
     for name, node in ("web", nodes[0]), ("api", nodes[1]):
-        admin.must("PUT", f"/service-accounts/{name}", {"roles": ["publisher"]})
-        token = admin.must("POST", f"/service-accounts/{name}/tokens", {"label": "build"})["token"]
-        homes[name] = Home(tmp_path / name, f"http://127.0.0.1:{node.port}/all", token)
+        homes[name] = Home(tmp_path / name, f"http://127.0.0.1:{node.port}/all", robot_token(admin, name))
     web, api = homes.values()
 
     web.npm("publish", cwd=web.package("ui", "1.0.0"))
@@ -140,7 +167,7 @@ def test_the_drill_takes_the_three_commands_of_the_manual(make_cluster, make_nod
 
 
 def test_nothing_changes_without_a_confirmation_or_a_second_time(admin):
-    cli, client = admin_cli(admin.node), infect(admin, token_client(admin, "ci"))
+    cli, client = admin_cli(admin.node), infect(admin, robot(admin, "ci"))
     release(client, "ui")
 
     def changes():
@@ -162,15 +189,18 @@ def test_nothing_changes_without_a_confirmation_or_a_second_time(admin):
     assert "There is nothing to revoke or block." in cli(*CONTAIN)
     names = {
         "credentials": [{key: done["credentials"][0][key] for key in ("kind", "name", "token_id")}],
-        "releases": [{"repository": "npm", "package": "ui", "version": "1.0.1"}],
+        "releases": [{"digests": done["releases"][0]["digests"]}],
     }
     again = admin.must("POST", "/affected/contain", {"reason": "again", **names})
     assert {item["outcome"] for item in again["credentials"] + again["releases"]} == {"unchanged"}
+    for digests in [], ["sha256:00"], ["x" * 71]:
+        bad = {"reason": "bad", "releases": [{"digests": digests}]}
+        assert admin.api("POST", "/affected/contain", bad).status == 400
     assert changes() == [1, 1]
 
 
 def test_a_release_that_appears_during_the_question_is_blocked_too(admin):
-    cli, client = admin_cli(admin.node), infect(admin, token_client(admin, "ci"))
+    cli, client = admin_cli(admin.node), infect(admin, robot(admin, "ci"))
     screen, terminal = pty.openpty()
     with subprocess.Popen(
         [cli.program, *CONTAIN[:-1]],
@@ -191,11 +221,11 @@ def test_a_release_that_appears_during_the_question_is_blocked_too(admin):
 
 
 def test_a_shared_token_gives_only_possibly(admin):
-    cli, shared = admin_cli(admin.node), token_client(admin, "shared")
+    cli, shared = admin_cli(admin.node), robot(admin, "shared")
     release(shared, "before")
     infect(admin, shared, {"X-Forwarded-For": "192.0.2.7"})
     release(shared, "maybe")
-    release(infect(admin, token_client(admin, "single")), "surely")
+    release(infect(admin, robot(admin, "single")), "surely")
     assert listed(admin, "published", "package", "certainty") == [
         ("maybe", "possibly"),
         ("surely", "certainly"),
@@ -218,11 +248,19 @@ def test_a_password_stands_for_the_account_until_somebody_else_resets_it(admin):
     by_password = infect(admin, Client(node, "ann", PASSWORD))
     for client, name in (by_password, "a"), (session, "b"), (token_client(session, "new"), "c"), (older, "d"):
         release(client, name)
-    assert listed(admin, "published", "package") == [("a",), ("b",), ("c",)]
-    assert listed(admin, "credentials", "kind", "reason") == [("account", "downloaded"), ("token", "created")]
+    assert listed(admin, "published", "package") == [("a",), ("b",), ("c",), ("d",)]
+    assert listed(admin, "credentials", "kind", "reason") == [
+        ("account", "downloaded"),
+        ("token", "created"),
+        ("token", "same_address"),
+    ]
 
     assert "disabled: account ann" in cli(*CONTAIN)
     assert {publish(client, "e", "1.0.0").status for client in (by_password, session, older)} == {401}
+    cli("user", "enable", "ann")
+    release(by_password, "again")
+    assert "disabled: account ann" in cli(*CONTAIN) and status_of(admin, "again") == 403
+
     cli("user", "passwd", "ann", "--pass-stdin", stdin=PASSWORD + "-new\n")
     cli("user", "enable", "ann")
     release(Client(node, "ann", PASSWORD + "-new"), "a", "1.0.2")
@@ -296,12 +334,13 @@ def test_the_operator_is_never_signed_out(admin):
 
 def test_each_part_needs_its_permission(admin):
     node = admin.node
-    release(infect(admin, token_client(admin, "ci")), "ui")
+    release(infect(admin, robot(admin, "ci")), "ui")
     everywhere = {"adapter_basic_permissions": {"*": ["read"]}}
     audit, blocks = {"api_admin_permissions": ["admin"]}, {"api_cooldown_permissions": ["read", "write"]}
     token_id = affected(admin, WORM)["credentials"]["items"][0]["token_id"]
-    revoke = {"reason": "x", "credentials": [{"kind": "token", "name": "admin", "token_id": token_id}]}
-    block = {"reason": "x", "releases": [{"repository": "npm", "package": "ui", "version": "1.0.1"}]}
+    digests = affected(admin, WORM)["published"]["items"][0]["digests"]
+    revoke = {"reason": "x", "credentials": [{"kind": "token", "name": "ci", "token_id": token_id}]}
+    block = {"reason": "x", "releases": [{"digests": digests}]}
     for name, permissions in {
         "no-audit": SEES_DOWNLOADS | everywhere | blocks,
         "no-downloads": audit | everywhere,
@@ -324,19 +363,61 @@ def test_each_part_needs_its_permission(admin):
 
 def test_the_answer_says_what_it_could_not_follow(admin):
     node = admin.node
-    infect(admin, token_client(admin, "ci"))
+    infect(admin, robot(admin, "ci"))
     assert not gaps(admin) & {"credentials", "audit"}
     open_to_everyone(admin)
     infect(admin, Client(node))
     assert "credentials" in gaps(admin)
     node.stop()
     change_replica(node, f"INSERT INTO audit_anchor VALUES (1, 0, {int(time.time() * 1000)}, zeroblob(32))")
-    assert "have expired" in admin_cli(node.start())("contain", WORM, "--dry-run")
+    code, out, _ = run(admin_cli(node.start()), "contain", WORM, "--dry-run")
+    assert code == FAILED and "have expired" in out
+
+
+def test_following_nothing_is_no_success(admin):
+    cli = admin_cli(admin.node)
+
+    def is_incomplete(question):
+        code, out, err = run(cli, "contain", question, *CONTAIN[2:])
+        return code == FAILED and "incomplete" in err and "There is nothing" not in out
+
+    assert "There is nothing to revoke or block." in cli(*CONTAIN)
+    assert is_incomplete("npm:colour-kit@2.0.1") and is_incomplete("npm:color-kit@2.1.0")
+
+    admin.put_user("bob", roles=["publisher"])
+    release(infect(admin, Client(admin.node, "bob", PASSWORD)), "ui")
+    admin.must("DELETE", "/users/bob")
+    assert is_incomplete(WORM)
+
+    open_to_everyone(admin)
+    release(admin, "open", repo="public")
+    assert status_of(Client(admin.node), "open", repo="public") == 200
+    downloads(admin, "npm:open@1.0.1", 1)
+    assert is_incomplete("npm:open@1.0.1")
+
+
+def test_the_other_credentials_on_an_infected_machine_are_possibly_exposed(admin):
+    installs, publishes, elsewhere = (robot(admin, "web", label) for label in ("install", "publish", "far"))
+    stranger = robot(admin, "api")
+    put_repos(admin, "file", "files")
+    infect(admin, installs)
+    release(publishes, "ui")
+    release(stranger, "client")
+    assert elsewhere.repo("PUT", "/files/notes", b"notes", {"X-Forwarded-For": "192.0.2.7"}).status == 201
+    assert listed(admin, "credentials", "token_label", "reason", "certainty") == [
+        ("install", "downloaded", "certainly"),
+        ("publish", "same_address", "possibly"),
+    ]
+    admin_cli(admin.node)(*CONTAIN)
+    assert [status_of(admin, name) for name in ("ui", "client")] == [403, 200]
+
+    release(robot(admin, "web", "replacement"), "ui", "1.0.2")
+    assert "There is nothing to revoke or block." in admin_cli(admin.node)(*CONTAIN)
 
 
 def test_older_audit_entries_are_not_read(admin):
     """A query stops after 200,000 rows, so it would report a gap if it read these."""
-    node, client = admin.node, token_client(admin, "ci")
+    node, client = admin.node, robot(admin, "ci")
     release(infect(admin, client), "ui")
     token_id = affected(admin, WORM)["credentials"]["items"][0]["token_id"]
     now_ms = int(time.time() * 1000)
@@ -344,7 +425,7 @@ def test_older_audit_entries_are_not_read(admin):
     change_replica(
         node,
         "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 201000) "
-        f"INSERT INTO audit SELECT -i, {now_ms - 3600_000}, 'admin', '', '', 'login', '', '', "
+        f"INSERT INTO audit SELECT -i, {now_ms - 3600_000}, 'ci', '', '', 'login', '', '', "
         "NULL, NULL, x'', x'' FROM n",
     )
     change_replica(node, f"INSERT INTO audit_token SELECT seq, '{token_id}' FROM audit WHERE seq < 0")
@@ -356,28 +437,160 @@ def test_older_audit_entries_are_not_read(admin):
     assert run(admin_cli(node), *CONTAIN)[0] == FAILED
 
 
-def test_a_block_follows_the_release_and_spares_the_public_package(admin):
-    cli, client = admin_cli(admin.node), infect(admin, token_client(admin, "ci"))
-    put_proxy(admin, "mirror", f"http://127.0.0.1:{admin.node.port}/public")
-    put_npm(admin, "staging")
-    put_npm(admin, "second")
-    for name, repo in ("moved", "staging"), ("twice", "npm"), ("twice", "second"), ("known", "npm"):
-        release(client, name, repo=repo)
-    cli("package", "promote", "staging", "moved", "1.0.1", "npm")
+def test_every_format_stops_serving_and_listing_an_infected_release(admin, tmp_path):
+    client = robot(admin, "ci")
+    admin.folder = client.folder = tmp_path
+    for kind in FORMATS:
+        put_repos(admin, kind.name, f"our-{kind}")
+        assert kind.publish(client, f"our-{kind}", kind.packages[0], "1.0.0", f"clean {kind}").status < 300
+    infect(admin, client)
+    for kind in FORMATS:
+        assert kind.publish(client, f"our-{kind}", kind.packages[0], "1.0.1", f"worm {kind}").status < 300
+    admin_cli(admin.node)(*CONTAIN)
+
+    def outcome(kind):
+        repo, package = f"our-{kind}", kind.packages[0]
+        served = [kind.download(admin, repo, package, version).status for version in ("1.0.0", "1.0.1")]
+        is_filtered = kind.has_index and kind.index_is_filtered
+        return served, is_filtered and "1.0.1" in kind.versions(admin, repo, package)
+
+    outcomes = {kind.name: outcome(kind) for kind in FORMATS}
+    assert {name: got for name, got in outcomes.items() if got != ([200, 403], False)} == {}
+
+
+def test_a_block_reaches_every_copy(admin):
+    cli, client, image = admin_cli(admin.node), infect(admin, robot(admin, "ci")), Docker()
+    for kind in "maven", "docker", "file":
+        put_repos(admin, kind, f"{kind}-stage", f"{kind}-prod")
+    put_repos(admin, "npm", "gone", "second")
+
+    jar = "org/x/lib/1.0/lib-1.0"
+    upload(client, f"/maven-stage/{jar}.jar", b"worm in a jar")
+    upload(client, "/maven-stage/org/x/loose.jar", b"worm without a version")
+    cli("package", "copy", "maven-stage", "org.x:lib", "1.0", "maven-prod")
+    upload(admin, f"/maven-prod/{jar}-sources.jar", b"sources")
+    assert image.publish(client, "docker-stage", "app", "1", "worm").status < 300
+    cli("package", "copy", "docker-stage", "app", "1", "docker-prod", "--to-package", "release/app")
+    upload(client, "/file-stage/tool.sh", b"first worm")
+    cli("file", "copy", "file-stage", "tool.sh", "file-prod")
+    upload(client, "/file-stage/tool.sh", b"second worm")
+    cli("file", "move", "file-stage", "tool.sh", "file-stage", "moved/tool.sh")
+    upload(admin, "/file-stage/tool.sh", b"fixed")
+    release(client, "ui", repo="gone")
+    cli("package", "promote", "gone", "ui", "1.0.1", "npm")
+    cli("repo", "delete", "gone", "--yes")
+    release(client, "kit", repo="second")
     cli("repo", "rename", "second", "renamed")
-    cli("block", "add", "npm:known@1.0.1", "--reason", "earlier", "--exempt", "npm")
+
+    assert "blocked: ui 1.0.1 in a deleted repository" in cli(*CONTAIN)
+    copies = f"/maven-prod/{jar}.jar", "/maven-stage/org/x/loose.jar", "/file-prod/tool.sh"
+    assert statuses(admin, *copies, "/file-stage/moved/tool.sh", "/file-stage/tool.sh") == [403] * 4 + [200]
+    assert image.download(admin, "docker-prod", "release/app", "1").status == 403
+    assert [status_of(admin, "ui"), status_of(admin, "kit", repo="renamed")] == [403, 403]
+    assert "<version>1.0<" not in admin.repo("GET", "/maven-prod/org/x/lib/maven-metadata.xml").body.decode()
+
+
+def test_files_whose_digests_the_audit_log_lacks_are_found_or_reported(admin):
+    """The entry of a commit has the digests of its first 100 files."""
+    cli, token = admin_cli(admin.node), robot_token(admin, "ci")
+    infect(admin, Client(admin.node, token=token))
+    put_repos(admin, "maven", "stage", "prod")
+    for n in range(101):
+        upload(admin, f"/stage/org/x/lib/1.0/lib-1.0-part{n}.jar", f"part {n}".encode())
+    cli_with(admin, token)("package", "copy", "stage", "org.x:lib", "1.0", "prod")
+    assert [len(digests) for (digests,) in listed(admin, "published", "digests")] == [101]
+
+    cli("repo", "delete", "prod", "--yes")
+    assert "uploads" in gaps(admin) and run(cli, "contain", WORM, "--dry-run")[0] == FAILED
+
+
+def test_older_content_and_namesakes_are_not_blocked(admin):
+    cli = admin_cli(admin.node)
+    put_repos(admin, "npm", "prod", "other")
+    put_repos(admin, "file", "files")
+    release(admin, "good")
+    release(admin, "utils", repo="public")
+    upload(admin, "/files/kit/1.0/LICENSE", b"license")
+    token = robot_token(admin, "ci")
+    client = infect(admin, Client(admin.node, token=token))
+
+    cli_with(admin, token)("package", "copy", "npm", "good", "1.0.1", "prod")
+    for name, content in ("LICENSE", b"license"), ("empty", b""), ("run.sh", b"worm"):
+        upload(client, f"/files/kit/1.1/{name}", content)
+    for name in "utils", "gone":
+        release(client, name, content="worm")
+    cli("package", "delete", "npm", "gone", "1.0.1", "--yes")
+    release(admin, "gone", repo="other")
+
     cli(*CONTAIN)
-    assert {status_of(admin, name) for name in ("moved", "twice", "known")} == {403}
-    assert status_of(admin, "twice", repo="renamed") == 403
-    blocks = {b["package"]: (b["reason"], b["exempt"]) for b in admin.must("GET", "/blocks")["items"]}
-    assert blocks == {"moved": ("worm", ["mirror"]), "twice": ("worm", ["mirror"]), "known": ("earlier", [])}
+    put_proxy(admin, "later", f"http://127.0.0.1:{admin.node.port}/public")
+    open_to_everyone(admin)
+    assert listed(admin, "published", "package") == [("gone",), ("kit/1.1/run.sh",), ("utils",)]
+    assert ("artifact.publish", "prod/good 1.0.1") in listed(admin, "changes", "action", "resource")
+    clean = ("good", "prod"), ("gone", "other"), ("utils", "later")
+    assert [status_of(admin, name, repo=repo) for name, repo in clean] == [200] * 3
+    files = (f"/files/kit/{path}" for path in ("1.0/LICENSE", "1.1/empty", "1.1/run.sh"))
+    assert statuses(admin, *files) == [200, 200, 403]
+
+
+def test_earlier_blocks_become_lasting_and_join_the_campaign(admin):
+    cli, client = admin_cli(admin.node), infect(admin, robot(admin, "ci"))
+    for name in "named", "ending", "exempt", "plain":
+        release(client, name)
+    digests = {name: found[0] for name, found in listed(admin, "published", "package", "digests")}
+    cli("block", "add", "npm:named@1.0.1", "--reason", "earlier", "--expires", "1h")
+    cli("block", "add", digests["ending"], "--reason", "earlier", "--expires", "1h")
+    cli("block", "add", digests["exempt"], "--reason", "earlier", "--exempt", "npm")
+    cli(*CONTAIN)
+    blocks = {b["id"]: b for b in admin.must("GET", "/blocks")["items"]}
+    assert [(blocks[n]["reason"], blocks[n]["expires"], blocks[n]["exempt"]) for n in (2, 3, 4, 5)] == [
+        (reason, None, []) for reason in ("earlier", "earlier", "worm", "worm")
+    ]
+    for campaign in "First", "second":
+        cli(*CONTAIN, "--campaign", campaign)
+        assert "There is nothing to revoke or block." in cli(*CONTAIN, "--campaign", campaign)
+    for campaign in "first", "second":
+        assert affected(admin, f"campaign:{campaign}")["stored"]["total"] == 4
+
+
+def test_a_campaign_exposes_only_those_who_downloaded_the_infected_content(admin):
+    cli = admin_cli(admin.node)
+    put_repos(admin, "npm", "other")
+    put_repos(admin, "file", "files", "prod")
+    bystander, victim = robot(admin, "bystander"), robot(admin, "victim")
+    release(admin, "ui", repo="other")
+    for repo in "files", "prod":
+        upload(admin, f"/{repo}/setup.sh", b"clean")
+    assert statuses(bystander, "/files/setup.sh", "/other/ui/-/ui-1.0.1.tgz") == [200, 200]
+    downloads(admin, "npm:ui@1.0.1", 1)
+
+    client = infect(admin, robot(admin, "ci"))
+    release(client, "ui", content="worm")
+    upload(client, "/files/setup.sh", b"worm")
+    assert statuses(robot(admin, "early"), "/prod/setup.sh") == [200]
+    downloads(admin, "file:setup.sh", 2)
+    upload(admin, "/prod/setup.sh", b"worm")
+    assert statuses(victim, "/files/setup.sh") == [200]
+    downloads(admin, "file:setup.sh", 3)
+    upload(admin, "/files/setup.sh", b"fixed")
+    assert statuses(robot(admin, "late"), "/files/setup.sh") == [200]
+    downloads(admin, "file:setup.sh", 4)
+    release(victim, "second")
+    release(bystander, "innocent")
+
+    (gap,) = (gap for gap in cli.json("affected", WORM)["unchecked"] if gap["kind"] == "victims")
+    assert "downloaders: 1" in gap["message"]
+    cli(*CONTAIN, "--campaign", "inc")
+    done = cli.json("contain", "campaign:inc", *CONTAIN[2:])
+    assert [item["name"] for item in done["credentials"]] == ["victim"]
+    assert [status_of(admin, name) for name in ("second", "innocent")] == [403, 200]
 
 
 def test_a_moved_tag_does_not_block_a_clean_image(admin):
     kind = Docker()
     make_repo(admin, "images")
     assert kind.publish(admin, "images", "app", "1", "clean").status < 300
-    client = infect(admin, token_client(admin, "ci"))
+    client = infect(admin, robot(admin, "ci"))
     clean = admin.repo("GET", "/v2/images/app/manifests/1")
     media_type = {"Content-Type": clean.headers["Content-Type"]}
     assert client.repo("PUT", "/v2/images/app/manifests/stable", clean.body, media_type).status == 201
@@ -392,17 +605,16 @@ def test_a_moved_tag_does_not_block_a_clean_image(admin):
 
 def test_a_version_that_looks_like_a_range_blocks_no_others(admin):
     kind = Maven()
-    admin.must("PUT", "/repositories/jars", {"repo": {"type": "maven", "storage": "default"}})
+    put_repos(admin, "maven", "jars")
     package = kind.packages[0]
     assert kind.publish(admin, "jars", package, "1.5").status < 300
-    assert kind.publish(infect(admin, token_client(admin, "ci")), "jars", package, "1.x").status < 300
-    code, _, err = run(admin_cli(admin.node), *CONTAIN)
-    assert kind.download(admin, "jars", package, "1.5").status == 200
-    assert code == FAILED and "pantera package delete" in err
+    assert kind.publish(infect(admin, robot(admin, "ci")), "jars", package, "1.x", "worm").status < 300
+    admin_cli(admin.node)(*CONTAIN)
+    assert [kind.download(admin, "jars", package, version).status for version in ("1.5", "1.x")] == [200, 403]
 
 
 @pytest.mark.long
 def test_the_console_contains_a_worm(admin, tmp_path):
-    release(infect(admin, token_client(admin, "ci")), "ui")
+    release(infect(admin, robot(admin, "ci")), "ui")
     use("worm", [admin.node], tmp_path, question=WORM, release="ui 1.0.1")
     wait_until("the block", lambda: status_of(admin, "ui") == 403)

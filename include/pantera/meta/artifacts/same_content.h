@@ -17,9 +17,12 @@ struct content_copy {
     bool is_hidden;             /* a layer, or an index */
     int64_t file_id;            /* of its row among the deleted files, or 0 */
     int64_t deletion_id;        /* whose undo would bring it back, or 0 */
+    int64_t from_ms, until_ms;  /* The path had this content at most in this period. until_ms 0: until now. */
 };
 
 void content_copies_each(struct meta_reader *r, const unsigned char sha256[32],
                          void (*each)(const struct content_copy *copy, void *arg), void *arg);
+/* When the registry received this content. 0: it has no file with it, not even a deleted one. */
+int64_t content_arrival_ms(struct meta_reader *r, const unsigned char sha256[32]);
 
 #endif
