@@ -119,7 +119,8 @@ def test_another_package_composes_nothing_again(site, chain, kind):
     assert work_of_reading() == [0, 0], "after a publish"
     assert kind.download(site.admin, chain.group, kind.proxied(chain.hosted, other), "1.0.0").status == 200
     assert work_of_reading() == [0, 0], "after a cold fetch"
-    blocked = block(site, kind, other, "1.0.0")
+    # A stored tag is blocked with its digest, which any image may have.
+    blocked = block(site, kind, other, "2.0.0" if kind.name == "docker" else "1.0.0")
     work = work_of_reading()
     site.admin.must("DELETE", blocked)
     assert work == [0, 0], "after a block"

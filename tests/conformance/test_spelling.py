@@ -109,7 +109,8 @@ def test_another_spelling_gets_the_same_verdict(site, kind):
             assert len(before[repo] - cached.listed(repo)) == 1, repo
         if cached.has_pages(repo):
             assert "INC-4711" in cached.explained(repo, s.name), repo
-            assert [v["blocked"]["reason"] for v in cached.page(repo, s.name) if "blocked" in v] == [
+            blocked = [v for v in cached.page(repo, s.name) if "blocked" in v]
+            assert [v["blocked"]["reason"] for v in blocked if not v["version"].startswith("sha256:")] == [
                 "INC-4711"
             ]
             assert ["blocked" in v for v in cached.page(repo, s.written)] == [True], repo
