@@ -247,10 +247,12 @@ static void on_binary(const struct binary_package *binary, void *arg)
 {
     struct package_search *source = arg, s = *source;
     struct affected *f = s.affected;
+    const char *version =
+        source_version_for(f->arena, s.wanted.versions, binary->source_version, binary->version);
 
-    if (!range_affects(type_rules(s.wanted.kind), s.wanted.versions, binary->source_version)) {
+    if (!range_affects(type_rules(s.wanted.kind), s.wanted.versions, version)) {
         if (f->sees_all_repos)
-            json_object_set_new(f->gaps.other_versions, binary->source_version, json_null());
+            json_object_set_new(f->gaps.other_versions, version, json_null());
         return;
     }
     if (binary_is_asked(source, binary))

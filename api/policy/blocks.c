@@ -153,7 +153,9 @@ static void on_binary(const struct binary_package *binary, void *arg)
 
     if (binary->repo && may_repo(principal_of(found->req), binary->repo, REPO_READ) &&
         !block_exempts(b, binary->repo_id) && strcmp(binary->key, b->key) != 0 &&
-        range_blocks(type_rules(b->kind), b->versions, binary->source_version) &&
+        range_blocks(
+            type_rules(b->kind), b->versions,
+            source_version_for(&found->req->arena, b->versions, binary->source_version, binary->version)) &&
         !json_has_text(found->names, binary->key))
         json_array_append_new(found->names, json_string(binary->key));
 }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/meta/policy/notation.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/base/url.h"
@@ -122,7 +123,7 @@ static bool is_token(const char *text)
     return *text && !text[strcspn(text, BLANKS "/")] && strlen(text) <= LIMIT_PATH_SEGMENT;
 }
 
-/* The file's name is NAME-VERSION-RELEASE.src.rpm. It has no epoch, so the binary's counts. */
+/* The file's name is NAME-VERSION-RELEASE.src.rpm. It has no epoch, and a subpackage can have its own. */
 const char *rpm_source_package(struct arena *a, const char *source_rpm, const char *name, const char *version)
 {
     char *stem = text_without_suffix(a, source_rpm, ".src.rpm");
@@ -133,8 +134,11 @@ const char *rpm_source_package(struct arena *a, const char *source_rpm, const ch
     const char *dash = release ? memrchr(stem, '-', (size_t)(release - stem)) : NULL;
     if (!dash)
         return arena_printf(a, "%s %s", name, version);
+    const char *source = arena_strndup(a, stem, (size_t)(dash - stem));
+    if (strcmp(source, name) != 0)
+        return arena_printf(a, "%s " SOURCE_ANY_EPOCH "%s", source, dash + 1);
     int epoch_length = strchr(version, ':') ? (int)strcspn(version, ":") + 1 : 0;
-    return arena_printf(a, "%.*s %.*s%s", (int)(dash - stem), stem, epoch_length, version, dash + 1);
+    return arena_printf(a, "%s %.*s%s", source, epoch_length, version, dash + 1);
 }
 
 static void entry_describe(const struct fields *f, struct suite_entry *e)

@@ -9,6 +9,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/source_package.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/registry/verdict.h"
 #include "pantera/reply/explain.h"
@@ -81,16 +82,18 @@ static struct cooldown_verdict block_refusal(const struct policy_block *b)
 }
 
 /* The first block of a package that is in force for the version. A decision that was made at decided_ms
- * overrules older blocks only. */
+ * overrules older blocks only. For a source package, `binary` is the version that was built from it. */
 static struct cooldown_verdict judge_blocks(const struct policy_view *v, struct arena *a, const char *key,
-                                            const char *version, int64_t decided_ms, int64_t now)
+                                            const char *version, const char *binary, int64_t decided_ms,
+                                            int64_t now)
 {
     for (unsigned i = policy_blocks_from(v->blocks, v->block_count, key);
          i < v->block_count && strcmp(v->blocks[i].key, key) == 0; i++) {
         const struct policy_block *b = &v->blocks[i];
+        const char *compared = binary ? source_version_for(a, b->versions, version, binary) : version;
         if (b->until_ms > now && b->created_ms > decided_ms &&
-            range_blocks(package_rules(a, v->type, key), b->versions, version) &&
-            !(b->spared && range_contains(package_rules(a, v->type, key), b->spared, version)))
+            range_blocks(package_rules(a, v->type, key), b->versions, compared) &&
+            !(b->spared && range_contains(package_rules(a, v->type, key), b->spared, compared)))
             return block_refusal(b);
     }
     return (struct cooldown_verdict){ .allowed = true };
@@ -123,9 +126,9 @@ struct cooldown_verdict policy_block_verdict(const struct policy_view *v, const 
         return verdict;
     arena_init(&a);
     struct written asked = question_read(v, &a, version), stem = package_stem(&a, v->type, asked.name);
-    verdict = judge_blocks(v, &a, asked.name, asked.versions, decided(v, version), now);
+    verdict = judge_blocks(v, &a, asked.name, asked.versions, NULL, decided(v, version), now);
     if (verdict.allowed && stem.name)
-        verdict = judge_blocks(v, &a, stem.name, stem.versions, decided(v, version), now);
+        verdict = judge_blocks(v, &a, stem.name, stem.versions, NULL, decided(v, version), now);
     arena_release(&a);
     return verdict;
 }
@@ -141,7 +144,7 @@ struct cooldown_verdict policy_source_verdict(const struct policy_view *v, const
     arena_init(&a);
     const char *name = arena_strndup(&a, source, (size_t)(space - source));
     const char *key = arena_printf(&a, SOURCE_KEY_PREFIX "%s", package_key(&a, v->type, name));
-    struct cooldown_verdict verdict = judge_blocks(v, &a, key, space + 1, decided(v, version), now);
+    struct cooldown_verdict verdict = judge_blocks(v, &a, key, space + 1, version, decided(v, version), now);
     arena_release(&a);
     return verdict;
 }

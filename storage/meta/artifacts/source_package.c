@@ -2,9 +2,11 @@
 /* The source packages of stored binaries. */
 #include "pantera/meta/artifacts/source_package.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "pantera/base/limits.h"
+#include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/format.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
@@ -27,6 +29,38 @@ void binaries_each(struct meta_reader *r, const char *family, const char *source
                                        .source_version = sql_str(q, SOURCE_VERSION, NULL) },
              arg);
     sql_end(q);
+}
+
+/* "4:" of "< 4:5.32", or "". */
+static const char *first_epoch(struct arena *a, const char *range)
+{
+    const char *colon = strchr(range, ':'), *start = colon;
+
+    if (!colon)
+        return "";
+    while (start > range && isdigit((unsigned char)start[-1]))
+        start--;
+    return arena_strndup(a, start, (size_t)(colon + 1 - start));
+}
+
+/* Debian marks a rebuild of an unchanged source as in "1.1-1+b2". Returns that mark, or NULL. */
+static const char *rebuild_mark(const char *text)
+{
+    const char *mark = strstr(text, "+b");
+
+    while (mark && !isdigit((unsigned char)mark[strlen("+b")]))
+        mark = strstr(mark + 1, "+b");
+    return mark;
+}
+
+const char *source_version_for(struct arena *a, const char *range, const char *source_version,
+                               const char *binary_version)
+{
+    if (strncmp(source_version, SOURCE_ANY_EPOCH, strlen(SOURCE_ANY_EPOCH)) == 0)
+        return arena_printf(a, "%s%s", first_epoch(a, range), source_version + strlen(SOURCE_ANY_EPOCH));
+    if (rebuild_mark(range) && rebuild_mark(binary_version) && !rebuild_mark(source_version))
+        return arena_printf(a, "%s%s", source_version, rebuild_mark(binary_version));
+    return source_version;
 }
 
 bool source_package_is_known(struct meta_reader *r, int64_t repo_id, const char *key, const char *version)

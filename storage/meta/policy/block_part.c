@@ -52,16 +52,18 @@ struct block_parts block_parts_of(struct meta_reader *r, struct arena *a, const 
 /* --- images --- */
 
 /* Adds the image that the tag names in one repository. A platform that another image has too stays out,
- * because a fixed image often reuses the platforms that were fine. */
+ * because a fixed image often reuses the platforms that were fine. A tag that has moved since `blocked_ms`
+ * may name the fix, so it adds nothing. 0: the block is made now. */
 static void image_parts_find(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *image,
-                             const char *tag, struct block_parts *ret)
+                             const char *tag, int64_t blocked_ms, struct block_parts *ret)
 {
     struct block_subject part = { .kind = BLOCK_DIGEST, .package = image, .versions = tag };
 
     part.key = sql_text(r, a,
                         "SELECT lower(hex(b.sha256)) FROM artifact a CROSS JOIN blob b ON b.id = a.blob_id "
-                        "WHERE a.repo_id = ? AND a.path = ? || '/_tags/' || ?",
-                        repo_id, image, tag);
+                        "WHERE a.repo_id = ?1 AND a.path = ?2 || '/_tags/' || ?3 "
+                        "AND (?4 = 0 OR a.modified_ms <= ?4)",
+                        repo_id, image, tag, blocked_ms);
     if (!part.key)
         return;
     part_append(ret, a, part);
@@ -81,12 +83,12 @@ static void image_parts_find(struct meta_reader *r, struct arena *a, int64_t rep
 
 /* Tags have no order, so a range is a list of them. */
 static void tags_parts_find(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *image,
-                            const char *range, struct block_parts *ret)
+                            const struct block *b, struct block_parts *ret)
 {
-    for (char *rest = arena_strdup(a, range); rest;) {
+    for (char *rest = arena_strdup(a, b->versions); rest;) {
         const char *tag = strsep(&rest, " |");
         if (*tag)
-            image_parts_find(r, a, repo_id, image, tag, ret);
+            image_parts_find(r, a, repo_id, image, tag, b->created_ms, ret);
     }
 }
 
@@ -101,9 +103,9 @@ static struct block_parts images_find(struct meta_reader *r, struct arena *a, co
         const char *type = sql_str(q, 1, a);
         if (strcmp(type_family(a, type), b->kind) != 0 || block_exempts(b, repo_id))
             continue;
-        tags_parts_find(r, a, repo_id, b->key, b->versions, &parts);
+        tags_parts_find(r, a, repo_id, b->key, b, &parts);
         if (synonym && repository_is_third_party(r, repo_id, type))
-            tags_parts_find(r, a, repo_id, synonym, b->versions, &parts);
+            tags_parts_find(r, a, repo_id, synonym, b, &parts);
     }
     sql_end(q);
     return parts;
@@ -133,6 +135,7 @@ const char *block_source_kind(struct arena *a, const char *type)
 }
 
 struct binary_search {
+    struct arena *arena;
     struct meta_reader *reader;
     int64_t repo_id;
     const char *family, *key;
@@ -147,7 +150,8 @@ static void on_binary(const struct binary_package *binary, void *arg)
     struct block b = *s->part;
 
     if (binary->repo_id != s->repo_id || (*s->key && strcmp(s->key, binary->key) != 0) ||
-        !range_blocks(type_rules(s->family), b.versions, binary->source_version))
+        !range_blocks(type_rules(s->family), b.versions,
+                      source_version_for(s->arena, b.versions, binary->source_version, binary->version)))
         return;
     b.id = sql_number(s->reader,
                       "SELECT id FROM block WHERE kind = ? AND key = ? AND +versions = ? "
@@ -177,7 +181,7 @@ void blocks_of_binaries(struct meta_reader *r, int64_t repo_id, const char *type
     if (kind)
         blocks_of(
             r, kind, NULL, on_source_part,
-            &(struct binary_search){ r, repo_id, type_family(&a, type), key, .each = each, .arg = arg });
+            &(struct binary_search){ &a, r, repo_id, type_family(&a, type), key, .each = each, .arg = arg });
     arena_release(&a);
 }
 
@@ -207,11 +211,12 @@ bool block_is_narrow(struct meta_reader *r, struct arena *a, const struct block 
 
 json_t *blocks_narrow(struct meta_reader *r, struct arena *a)
 {
-    enum { ID, KIND, KEY, VERSIONS, EXEMPT, UNTIL_MS, CREATED_BY };
+    enum { ID, KIND, KEY, VERSIONS, EXEMPT, UNTIL_MS, CREATED_MS, CREATED_BY };
     json_t *ids = json_in(a, json_array());
     struct arena scratch;
-    struct sql *q = sql_read(r, "SELECT id, kind, key, versions, exempt, until_ms, created_by FROM block "
-                                "INDEXED BY block_by_date WHERE " NOT_OF_FEED " ORDER BY created_ms");
+    struct sql *q =
+        sql_read(r, "SELECT id, kind, key, versions, exempt, until_ms, created_ms, created_by "
+                    "FROM block INDEXED BY block_by_date WHERE " NOT_OF_FEED " ORDER BY created_ms");
 
     for (arena_init(&scratch); sql_row(q); arena_reset(&scratch)) {
         const struct block b = { .kind = sql_str(q, KIND, NULL),
@@ -219,6 +224,7 @@ json_t *blocks_narrow(struct meta_reader *r, struct arena *a)
                                  .versions = sql_str(q, VERSIONS, NULL),
                                  .exempt = sql_str(q, EXEMPT, NULL),
                                  .until_ms = sql_int(q, UNTIL_MS),
+                                 .created_ms = sql_int(q, CREATED_MS),
                                  .by = sql_str(q, CREATED_BY, NULL) };
         if (block_is_narrow(r, &scratch, &b))
             json_array_append_new(ids, json_integer(sql_int(q, ID)));

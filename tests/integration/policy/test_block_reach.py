@@ -167,7 +167,45 @@ def test_a_rebuilt_deb_is_blocked_by_the_version_of_its_source(bench):
     assert b"incident" in bench.admin.get(f"/{repo}/{path}", 403).body
 
 
+@pytest.mark.parametrize(("versions", "expected"), [
+    ("8-1+b1", [200, 403, 200]), ("<< 8-1+b2", [403, 403, 200]), ("8-1", [403, 403, 403])])
+def test_a_range_can_name_a_rebuild(bench, versions, expected):
+    repo, paths = bench.repository("deb"), []
+    for version in "8-1", "8-1+b1", "8-1+b2":
+        data = small_deb("libcurl4", version, more="Source: curl (8-1)\n")
+        location = bench.admin.put(f"/{repo}/?suite=stable", data).headers["Location"]
+        paths.append(location.split(f"/{repo}/")[1])
+    bench.block(format="deb", package="curl", versions=versions)
+    assert [bench.admin.repo("GET", f"/{repo}/{path}").status for path in paths] == expected
+
+
+@pytest.mark.parametrize(("versions", "expected"), [("4:5.32-1", [200, 403]), ("< 4:5.32-1", [403, 200])])
+def test_a_subpackage_has_the_epoch_of_its_source(bench, versions, expected):
+    kind, repo = KINDS["rpm"], bench.repository("rpm")
+    for version, source in ("1.29", "5.30"), ("1.30", "5.32"):
+        data = small_rpm("errno", version, t1044=f"perl-{source}-1.src.rpm".encode())
+        bench.admin.put(f"/{repo}/x.rpm", data)
+    bench.block(format="rpm", package="perl", versions=versions)
+    assert [kind.download(bench.admin, repo, "errno", v).status for v in ("1.29", "1.30")] == expected
+
+
 # --- blocks from before 0.9.0 ---
+
+
+def test_widening_spares_the_image_that_a_tag_has_moved_to(make_bench):
+    bench = make_bench()
+    name = f"{bench.repository('docker')}/app"
+    push(bench, name, image_group.image("bad"), "latest")
+    fixed = push(bench, name, image_group.image("fixed"), "latest")
+    bench.block(package="docker:app:latest")
+    with stopped_replica(bench.node) as db:
+        db.execute("DELETE FROM block WHERE created_by GLOB 'part:*'")
+        db.execute("UPDATE block SET created_ms = (SELECT max(modified_ms) - 1 FROM artifact "
+                   "WHERE path LIKE '%/latest')")
+    bench.sign_in()
+    assert "block widen" not in bench.cli.start("status", "--json").communicate()[0]
+    bench.cli("block", "widen", str(bench.blocks[0]))
+    assert pulls(bench, name, fixed) == [200]
 
 
 def test_status_lists_the_blocks_that_should_be_widened(make_bench):

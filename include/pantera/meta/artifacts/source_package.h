@@ -19,6 +19,10 @@ struct binary_package {
  * returns. */
 void binaries_each(struct meta_reader *r, const char *family, const char *source,
                    void (*each)(const struct binary_package *binary, void *arg), void *arg);
+/* The version of a binary's source package, in the form that can be compared with `range`. */
+const char *source_version_for(struct arena *a, const char *range, const char *source_version,
+                               const char *binary_version);
+
 bool source_package_is_known(struct meta_reader *r, int64_t repo_id, const char *key, const char *version);
 /* True if a downloaded binary was stored before the upgrade, and its source package is still unknown. */
 bool source_packages_are_missing(struct meta_reader *r, const char *family, int64_t upgraded_ms);

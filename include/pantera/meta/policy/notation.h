@@ -37,6 +37,9 @@ struct written {
     const char *versions; /* NULL: the text names no versions */
 };
 
+/* Stands before a source package's version if the binary does not tell the epoch. */
+#define SOURCE_ANY_EPOCH "*:"
+
 struct notation {
     const char *name_example, *range_example;
     /* Divides a text into name and versions. NULL: notation_split does. */
