@@ -30,7 +30,7 @@ def test_a_release_is_listed_once_and_blocked_where_it_was_published(place, kind
     place.publish(kind, repo, package, "1.0.0", "clean")
     place.publish(kind, other, package, "1.1.0", "namesake")
     client, question = exposed_client(place)
-    assert kind.publish(client, repo, package, "1.1.0", "infected").status < 300
+    assert kind.publish(client, repo, package, "1.1.0", f"infected in {repo}").status < 300
 
     answer = affected(admin, question)
     (release,) = answer["published"]["items"]
@@ -45,5 +45,6 @@ def test_a_release_is_listed_once_and_blocked_where_it_was_published(place, kind
     assert kind.download(admin, other, package, "1.1.0").status == 200
     assert [item["blocked"] for item in affected(admin, question)["published"]["items"]] == [True]
 
-    place.cli("block", "remove", str(blocked["block"]))
+    for block in blocked["blocks"]:
+        place.cli("block", "remove", str(block))
     assert kind.download(admin, repo, package, "1.1.0").status == 200
