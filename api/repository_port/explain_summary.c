@@ -47,7 +47,7 @@ static const char *version_summary(struct http_request *req, const struct policy
                             subject, o->blocked_files, o->blocked_files == 1 ? "is" : "are", contact_of(req));
     if (o->is_stored)
         return arena_printf(a, "%s is stored in this registry, and policy allows it.", subject);
-    if (o->refusals)
+    if (o->reason)
         return arena_printf(
             a, "%s is blocked until %s (%s)%s; contact %s.", subject,
             o->until_ms ? clock_rfc3339(o->until_ms, date) : "someone allows it", reason_text(o->reason),

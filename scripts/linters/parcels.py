@@ -36,8 +36,8 @@ CROSSINGS = {
                           "stored_indexes_only index_is_checksum other_url_path is_named_by_path "
                           "is_passed_on"),
     "file_facts": Crossing(READERS, "facts_parcel locate_arguments locate_results", "scope"),
-    "response": Crossing(READERS, "validate_arguments", "text text_size"),
-    "target": Crossing(READERS, "target_parcel"),
+    "response": Crossing(READERS, "validate_arguments", "text text_size ret_quarantine"),
+    "target": Crossing(READERS, "target_parcel", "seen_ms"),
     "waiting_target": Crossing(READERS, "answer_parcel"),
     "reach": Crossing(READERS, "reach_parcel"),
 }
