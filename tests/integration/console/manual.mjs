@@ -7,8 +7,8 @@ import {fill, follow, heading, home, inspect, order, page, run, see, signIn} fro
 const MANUAL = '/console/manual/';
 const FIRST_PAGES = [
   'tutorial', 'glossary', 'operate/install', 'guide/repositories', 'guide/clients', 'guide/roles', 'guide/ci',
-  'guide/cooldown', 'guide/blocks', 'troubleshooting', 'operate/https', 'guide/storage', 'operate/backup',
-  'operate/upgrades', 'operate/monitoring', 'operate/retention', 'operate/recovery'
+  'guide/cooldown', 'guide/lock-files', 'guide/blocks', 'troubleshooting', 'operate/https', 'guide/storage',
+  'operate/backup', 'operate/upgrades', 'operate/monitoring', 'operate/retention', 'operate/recovery'
 ];
 const FOR_CONTRIBUTORS = /\/(adr\/|contributing\/|CONTRIBUTING)/;
 const ANSWERS = {
