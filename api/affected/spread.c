@@ -236,7 +236,7 @@ static void token_expose(const struct visit *v)
     suspect_expose(v->spread, v->scratch, made);
 }
 
-/* Whoever creates an account, or sets its password, can sign in as that user. */
+/* An account is exposed if an exposed credential created it or set its password. */
 static void account_expose(const struct visit *v)
 {
     const json_t *before = state_read(v->scratch, v->step->before);

@@ -11,8 +11,8 @@ void protection_cooldown_add(struct http_request *req, const struct format *form
 /* The minimum age that applies in a proxy, such as "1d". NULL: it has no cooldown. */
 const char *protection_cooldown_of(struct http_request *req, const char *proxy);
 
-/* The URL of the format's malware feed. NULL: there is none, or the registry follows a feed of that format
- * already, or the caller is not allowed to add it. */
+/* Returns the URL of the format's malware feed. Returns NULL if the format has no feed, if the registry
+ * already follows one, or if the caller is not allowed to add it. */
 const char *protection_feed_offer(struct http_request *req, const struct format *format);
 /* The arguments of setting.merge that add a feed, in the request's memory. FORBIDDEN, BAD_REQUEST. */
 enum err protection_feed_args(struct http_request *req, const char *url, json_t **ret, struct why *why);

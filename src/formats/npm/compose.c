@@ -236,7 +236,7 @@ static struct policy_verdict_of verdict_of(const struct composing *c, const stru
     return index_admit(&(struct admission){ .owners = q->owners }, s, &entry);
 }
 
-/* A version in cooldown counts too, so that whoever allows a chain of pins learns all of it at once. */
+/* Records the pins of a recent version, even in cooldown, so that `allow` can list a whole chain. */
 static void pins_note(struct composing *c, const struct document_source *s, const struct version_of *entry)
 {
     if (!s->proxied || !s->policy ||
