@@ -46,11 +46,12 @@ def test_everything_on_ipv6(make_cluster, store, up, tmp_path):
     challenges = Client(two).repo("GET", "/v2/").headers.get_all("WWW-Authenticate")
     assert f'realm="http://[::1]:{two.port}/v2/token"' in " ".join(challenges)
 
-    cli = Cli(tmp_path / "home", f"http://[::1]:{two.api_port}")
+    asked, replaced = cluster.others(cluster.leader())
+    cli = Cli(tmp_path / "home", f"http://[::1]:{asked.api_port}")
     cli.login()
-    cli("cluster", "remove", "3")
-    three.stop()
-    cli("cluster", "add", "3", f"[::1]:{three.peer_port}")
-    three.start()
+    cli("cluster", "remove", str(replaced.id))
+    replaced.stop()
+    cli("cluster", "add", str(replaced.id), f"[::1]:{replaced.peer_port}")
+    replaced.start()
     wait_until("three members", lambda: all(
         m["reachable"] and m["role"] == "voter" for m in cli.json("cluster", "status")["members"]))

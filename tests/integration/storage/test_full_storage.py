@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What gives way in a full storage location: cached files that can be fetched again, then overwritten
 content, then the deletions that were made to get room. Everything else stays."""
+import http.client
 import itertools
 import os
 import pathlib
@@ -113,7 +114,10 @@ def busy_proxy(bench, size):
     def run():
         for number in itertools.takewhile(lambda _: not stop.wait(0.03), itertools.count()):
             bench.up.files[f"busy/{number}"] = b"%08d" % number + data
-            statuses.append(client.repo("GET", f"/mirror/busy/{number}").status)
+            try:
+                statuses.append(client.repo("GET", f"/mirror/busy/{number}").status)
+            except http.client.IncompleteRead:  # a slow proxy had begun to send what it then could not store
+                statuses.append(507)
 
     thread = threading.Thread(target=run)
     thread.start()
