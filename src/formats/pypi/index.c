@@ -11,6 +11,7 @@
 #include "pantera/registry/document.h"
 #include "pantera/registry/stage.h"
 #include "src/formats/common/validate.h"
+#include "src/formats/pypi/excerpt.h"
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/page.h"
 #include "src/formats/pypi/project.h"
@@ -280,6 +281,17 @@ static enum err locate(const struct document_source *index, const struct file_wa
     return OK;
 }
 
+static enum err locate_in_excerpt(const struct document_source *excerpt, const struct file_want *want,
+                                  struct arena *a, struct file_facts *ret, struct why *why)
+{
+    const struct document_source page = excerpt_as_page(a, excerpt);
+    enum err e = locate(&page, want, a, ret, why);
+
+    if (e == OK)
+        ret->url = url_resolve(a, page.url, ret->url);
+    return e;
+}
+
 /* A quarantined project serves no files. In a group, one quarantined member is enough. */
 static bool quarantined(struct http_request *req, const struct repo *repo, const char *project)
 {
@@ -314,7 +326,7 @@ void pypi_file(struct http_request *req, const struct repo *repo, const char *pr
     struct arena *a = &req->arena;
     struct file_want want = { .package = project,
                               .digest_kinds = DIGEST_SHA256 | DIGEST_MD5,
-                              .locate = locate };
+                              .locate = locate_in_excerpt };
     const char *of;
     struct document d;
 
@@ -338,7 +350,8 @@ void pypi_file(struct http_request *req, const struct repo *repo, const char *pr
         want.accompanies = arena_printf(a, "%s/%s/%s", project, version, of);
     }
     document_of(a, project, NULL, &d);
-    want.index = &d;
+    const struct document excerpt = excerpt_document(a, &d, path_file_name(want.path));
+    want.index = &excerpt;
     if (of &&
         strcmp(want.path, pypi_metadata_path(a, project, of)) != 0) /* only hosted files have provenance */
         want.index = NULL, want.locate = NULL;

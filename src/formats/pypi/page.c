@@ -84,6 +84,7 @@ void page_close(struct page_text *p)
 }
 
 struct file_walk {
+    const char *prefix; /* of the names that are wanted */
     page_file_cb *each;
     void *arg;
     struct arena scratch; /* reset for each file, because pages contain many */
@@ -95,7 +96,10 @@ static bool entry_visit(struct file_walk *walk, struct span entry)
     struct page_file file;
 
     arena_reset(&walk->scratch);
-    return !page_file_read(&walk->scratch, entry, &file) || walk->each(&file, walk->arg);
+    if (!page_file_read(&walk->scratch, entry, &file) ||
+        strncmp(file.name, walk->prefix, strlen(walk->prefix)) != 0)
+        return true;
+    return walk->each(&file, walk->arg);
 }
 
 static bool link_visit(json_t *link, void *arg)
@@ -113,10 +117,9 @@ static bool may_name(struct span file, const char *name)
     return memmem(file.at, file.size, name, strlen(name)) || memchr(file.at, '\\', file.size);
 }
 
-/* `name`: files with other names can be skipped; NULL: all files. */
-static void each_file(const struct page_text *p, const char *name, page_file_cb *each, void *arg)
+void page_each_with_prefix(const struct page_text *p, const char *prefix, page_file_cb *each, void *arg)
 {
-    struct file_walk walk = { .each = each, .arg = arg };
+    struct file_walk walk = { .prefix = prefix, .each = each, .arg = arg };
     struct span_walk items = span_items(p->files);
     struct span item;
     bool more = true;
@@ -126,14 +129,14 @@ static void each_file(const struct page_text *p, const char *name, page_file_cb 
     if (p->html)
         page_html_each(p->html, p->size, p->base, link_visit, &walk);
     while (more && !budget_spent() && span_next_item(&items, &item))
-        more = (name && !may_name(item, name)) || entry_visit(&walk, item);
+        more = !may_name(item, prefix) || entry_visit(&walk, item);
     buf_free(&walk.link);
     arena_release(&walk.scratch);
 }
 
 void page_each(const struct page_text *p, page_file_cb *each, void *arg)
 {
-    each_file(p, NULL, each, arg);
+    page_each_with_prefix(p, "", each, arg);
 }
 
 /* Where the next value of that key begins, or NULL. `key` has its quotes. */
@@ -182,7 +185,7 @@ const struct page_file *page_find(const struct page_text *p, const char *file_na
 {
     struct search s = { file_name, a, NULL };
 
-    each_file(p, file_name, is_searched, &s);
+    page_each_with_prefix(p, file_name, is_searched, &s);
     return s.found;
 }
 

@@ -18,9 +18,10 @@
 struct page_text {
     json_t *head;    /* "name", "project-status", "releases", if the page has them */
     json_t *unknown; /* the keys that clients get as they are */
+    const char *base; /* the URL that the links of an HTML page are relative to; otherwise NULL */
     /* private */
-    struct span files;       /* if the page is JSON */
-    const char *html, *base; /* if the page is HTML; base: the URL that links are relative to */
+    struct span files; /* if the page is JSON */
+    const char *html;  /* if the page is HTML */
     size_t size;
     struct arena arena;
 };
@@ -32,6 +33,8 @@ void page_close(struct page_text *p);
 /* Borrows the file. Return false to stop. */
 typedef bool page_file_cb(const struct page_file *file, void *arg);
 void page_each(const struct page_text *p, page_file_cb *each, void *arg);
+/* Only the files whose names begin with `prefix`. The others cost little time. */
+void page_each_with_prefix(const struct page_text *p, const char *prefix, page_file_cb *each, void *arg);
 /* True if the page is JSON and gives a time for each file. Much quicker than opening it. */
 bool page_is_dated(const char *data, size_t size);
 /* Finds a file by name. The result is in the arena; NULL: not found. */

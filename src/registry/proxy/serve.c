@@ -7,6 +7,7 @@
  * policy's verdict, so the planner has it checked again. */
 #include <limits.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
@@ -218,7 +219,7 @@ static void name_failure_note(struct serve *s)
     unsigned position = members_position(&s->members, s->members.failed_id);
 
     s->facts.worst = *failure;
-    if (package_list_of(&s->want) != s->want.index)
+    if (!s->want.index || strcmp(package_list_of(&s->want)->path, s->want.index->path) != 0)
         return;
     s->facts.members[position].index = INDEX_FAILED; /* The question was for its index. */
     s->notes[position].index_err = failure->err;

@@ -118,6 +118,23 @@ def test_html_index(admin, tools, up, tmp_path):
         assert admin.repo("GET", path).status == 404, path
 
 
+@pytest.mark.parametrize("base, folder", [("", "simple/lib"), ('<base href="../../files/">', "files")])
+def test_links_follow_the_page_to_another_remote(bench, tmp_path, base, folder):
+    """The wheels of a version share an excerpt, which is cached by the page's digest."""
+    names = {"old": "lib-1.0-cp314-none-any.whl", "new": "lib-1.0-cp315-none-any.whl"}
+    page_text = base + "".join(f'<a href="{name}">{name}</a>' for name in names.values())
+    proxy = bench.proxy("pypi")
+    with open(wheel(tmp_path, "lib", "1.0"), "rb") as f:
+        data = f.read()
+    for remote, name in names.items():
+        bench.up.files[f"{remote}/simple/lib/"] = page_text.encode()
+        bench.up.headers[f"{remote}/simple/lib/"] = {"Content-Type": "text/html"}
+        bench.up.files[f"{remote}/{folder}/{name}"] = data
+        bench.configure(proxy, remotes=[{"url": f"{bench.up.url}/{remote}/simple"}],
+                        cache={"metadata": {"ttl": "0s", "grace": "0s"}})
+        assert bench.admin.get(f"/{proxy}/lib/1.0/{name}").body == data
+
+
 def ago(days):
     when = datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(days=days)
     return when.strftime("%Y-%m-%dT%H:%M:%S.%fZ")
