@@ -76,10 +76,10 @@ def test_a_pin_that_cannot_be_read_holds_nothing_back(bench):
     assert list(response.json()["versions"]) == ["1.0.0"]
 
 
-@pytest.mark.parametrize("operator", ["^", ">="])
-def test_a_range_waits_for_any_of_its_versions(bench, operator):
+@pytest.mark.parametrize("versions", ["^1.1.0", ">=1.1.0", "^1.1", "1.1.x", "1.1"])
+def test_a_range_waits_for_any_of_its_versions(bench, versions):
     name, proxy = f"ranged{next(NUMBERS)}", bench.proxy("npm", cooldown=DAY)
-    needs = {"dependencies": {f"{name}-lib": f"{operator}1.1.0"}}
+    needs = {"dependencies": {f"{name}-lib": versions}}
     offer_package(bench.up, name, {"1.0.0": (date(OLD), {}), "1.1.0": (date(LEFT), needs)})
     offer_package(bench.up, f"{name}-lib", {"1.1.0": (date(YOUNG), {}), "1.1.1": (date(0), {})})
     assert listed(bench, proxy, name) == {"1.0.0"}
