@@ -14,6 +14,8 @@
 
 enum { FIRST_WITH_AT_SIGNS = 6, FIRST_WITH_SNAPSHOTS = 9 };
 
+static const char *const sections[] = { "dependencies", "devDependencies", "optionalDependencies" };
+
 struct pnpm_key {
     const char *name, *version;
 };
@@ -59,7 +61,6 @@ static enum err package_add(struct lock_file *lock, struct pnpm_key key, const j
  * dependencies, except for aliases. */
 static void dependencies_read(struct lock_file *lock, const json_t *owner)
 {
-    static const char *const sections[] = { "dependencies", "devDependencies", "optionalDependencies" };
     const json_t *value;
     const char *name;
 
@@ -69,23 +70,38 @@ static void dependencies_read(struct lock_file *lock, const json_t *owner)
                 json_is_string(value) ? json_string_value(value) : json_get_text(value, "version");
             if (strncmp(version, "link:", strlen("link:")) == 0)
                 lock_add(lock, (struct lock_entry){ LOCK_LOCAL, "npm", name, "" });
-            else if (version[strspn(version, "0123456789")] == '.')
+            else if (version[strspn(version, "0123456789")] == '.' || !*version)
                 lock_require(lock, name);
         }
     }
 }
 
+/* pnpm writes "{}" for a project without dependencies, and leaves empty sections out. */
+static bool project_is_whole(const json_t *project)
+{
+    for (size_t i = 0; i < sizeof sections / sizeof *sections; i++)
+        if (json_is_string(json_object_get(project, sections[i])))
+            return false;
+    return json_is_object(project);
+}
+
 static enum err document_read(struct lock_file *lock, const json_t *document, struct why *why)
 {
     long file_version = strtol(json_get_text(document, "lockfileVersion"), NULL, 10);
+    json_t *importers = json_object_get(document, "importers");
     json_t *packages = json_object_get(document, "packages"), *value;
     const char *key;
 
     if (file_version <= 0)
         return fail(why, ERR_BAD_REQUEST, "it has no lockfileVersion");
+    if (file_version >= FIRST_WITH_SNAPSHOTS && json_object_size(importers) == 0)
+        return fail(why, ERR_BAD_REQUEST, "it has no 'importers'");
     dependencies_read(lock, document);
-    json_object_foreach (json_object_get(document, "importers"), key, value)
+    json_object_foreach (importers, key, value) {
+        if (!project_is_whole(value))
+            return fail(why, ERR_BAD_REQUEST, "it ends within the project '%.100s'", key);
         dependencies_read(lock, value);
+    }
     if (file_version >= FIRST_WITH_SNAPSHOTS && json_object_size(packages) > 0 &&
         !json_object_get(document, "snapshots"))
         return fail(why, ERR_BAD_REQUEST, "it ends before 'snapshots'");

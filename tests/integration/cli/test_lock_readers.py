@@ -221,6 +221,9 @@ def test_a_damaged_file_is_an_error(bench, name, text, versions, others):
     "text, end",
     [
         (PNPM_9, "snapshots"),
+        (PNPM_9, "importers"),
+        (PNPM_9, "      own:"),
+        (PNPM_9.replace("{specifier: 'workspace:*',", "\n        specifier: ^1\n"), " version: 'link"),
         (PNPM_6, "packages"),
         (YARN_4, "  linkType"),
         (UV, "[[package]]"),
