@@ -36,6 +36,7 @@ SETTINGS = """<settings><mirrors><mirror><id>m</id><mirrorOf>*</mirrorOf><url>{u
 <servers><server><id>m</id><username>{user}</username><password>{token}</password></server></servers>
 </settings>"""
 SIMPLE_JSON = "application/vnd.pypi.simple.v1+json"
+WHEELS_PYTHON = "--python-version=3.12"  # Every machine downloads the same files, whatever Python it has.
 WEB_SERVICE = """
 alembic==1.13.3 annotated-types==0.7.0 anyio==4.6.0 certifi==2024.8.30 charset-normalizer==3.3.2 click==8.1.7
 fastapi==0.115.0 greenlet==3.1.1 h11==0.14.0 httpcore==1.0.6 httpx==0.27.2 idna==3.10 iniconfig==2.0.0
@@ -127,12 +128,13 @@ class UvInstall:
         programs = script("python-clients")
         index = url.replace("://", f"://{USER}:{token}@") if token else url
         run(folder, f"{programs}/uv", "pip", "install", "--no-config", "--cache-dir=cache", "--target=site",
-            f"--python={programs}/python", f"--default-index={index}simple/", *self.pins)
+            f"--python={programs}/python", WHEELS_PYTHON, f"--default-index={index}simple/", *self.pins)
 
     def record(self, folder):
         tools = Tools(folder)
         index = configured_index(tools).rstrip("/")
-        run(folder, f"{tools.bin}/pip", "download", "--no-deps", "--only-binary=:all:", *self.pins)
+        run(folder, f"{tools.bin}/pip", "download", "--no-deps", "--only-binary=:all:", WHEELS_PYTHON,
+            *self.pins)
         for name in (pin.partition("==")[0] for pin in self.pins):
             request = urllib.request.Request(f"{index}/{name}/", headers={"Accept": SIMPLE_JSON})
             with urllib.request.urlopen(request, timeout=60) as response:

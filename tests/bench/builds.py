@@ -73,6 +73,12 @@ def one_run(label, project, servers):
     return measured
 
 
+def rotated(servers, run):
+    """Each run has another server go first, so that none always follows the same one."""
+    first = run % len(servers)
+    return servers[first:] + servers[:first]
+
+
 def summary(runs, build, server):
     """The medians. The machine's speed drifts, so each ratio compares two builds of the same run."""
     own = [run[build, server.name] for run in runs]
@@ -100,7 +106,7 @@ def measure(name, project):
             warm_up(name, project, servers[-1])
         # Measured only once, to save time. It also loads the client's program before the servers' turns.
         rows = {"no cache": {Server.name: timed_build(f"{name}, no cache", project, started(Server))}}
-        runs = [one_run(f"{name}, run {n + 1}", project, servers) for n in range(RUNS)]
+        runs = [one_run(f"{name}, run {n + 1}", project, rotated(servers, n)) for n in range(RUNS)]
     return rows | {build: {s.name: summary(runs, build, s) for s in servers} for build in NODE_OF_BUILD}
 
 
