@@ -27,6 +27,7 @@
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/policy/range.h"
 #include "pantera/meta/policy/third_party.h"
+#include "storage/meta/artifacts/same_bytes.h"
 #include "storage/meta/advisories/aliases.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
@@ -171,7 +172,7 @@ static void digest_search(struct match_search *s)
     struct sql *q =
         sql_query(s->reader,
                   "SELECT a.repo_id, ifnull(a.name, a.path), ifnull(a.version, '') FROM artifact a "
-                  "WHERE a.blob_id IN (SELECT id FROM blob WHERE sha256 = ?)",
+                  "WHERE a.blob_id IN " BLOBS_WITH("?"),
                   sql_bytes(digest, sizeof digest));
     while (sql_row(q))
         if (!block_exempts(s->block, sql_int(q, 0)))

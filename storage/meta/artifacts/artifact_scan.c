@@ -78,8 +78,9 @@ unsigned artifact_versions(struct meta_reader *r, struct arena *a, int64_t repo_
 enum err package_unchanged(struct txn *t, int64_t repo_id, const char *package, int64_t files, int64_t stamp,
                            struct why *why)
 {
-    struct sql *q = sql_txn(t, "SELECT count(*), ifnull(sum(modified_ms), 0) FROM artifact"
-                               " WHERE repo_id = ? AND name = ? AND doc IS NOT NULL");
+    struct sql *q =
+        sql_txn(t, "SELECT count(*), ifnull(sum(modified_ms), 0) FROM artifact"
+                   " INDEXED BY artifact_by_name WHERE repo_id = ? AND name = ? AND doc IS NOT NULL");
     sql_bind(q, "is", repo_id, package);
     bool same = sql_row(q) && sql_int(q, 0) == files && sql_int(q, 1) == stamp;
     sql_end(q);

@@ -169,12 +169,12 @@ unsigned deleted_list(struct meta_reader *r, struct arena *a, int64_t repo_id, c
     struct sql *q;
 
     q = sql_read(r, COLUMNS
-                 "FROM (SELECT max(id) AS last FROM deleted_artifact WHERE repo_id = ?1 AND id <= ?2 "
-                 "AND (path = ?3 OR (path >= ?4 AND path < ?5)) AND " KEPT_FOR_USERS " GROUP BY path) "
+                 "FROM (SELECT max(id) AS last FROM (" DELETED_AT_OR_BELOW ") "
+                 "WHERE id <= ?5 AND " KEPT_FOR_USERS " GROUP BY path) "
                  "CROSS JOIN deleted_artifact d ON d.id = last JOIN blob b ON b.id = d.blob_id "
                  "WHERE NOT EXISTS (SELECT 1 FROM artifact a WHERE a.repo_id = ?1 AND a.path = d.path) "
                  "ORDER BY d.path LIMIT ?6");
-    sql_bind(q, "iisssi", repo_id, last_id ? last_id : INT64_MAX, path, below.from, below.to, (int64_t)limit);
+    sql_bind(q, "isssii", repo_id, path, below.from, below.to, last_id ? last_id : INT64_MAX, (int64_t)limit);
     return rows_read(q, a, limit, ret);
 }
 

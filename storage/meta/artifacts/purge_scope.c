@@ -32,7 +32,7 @@ static struct sql *scope_bind(struct sql *q, struct arena *a, const struct purge
     "CROSS JOIN blob b ON b.id = blob_id WHERE ?6 AND repo_id = ?1"
 #define PURGED_FILES                                                                                         \
     "SELECT path, sha256, -1, 0, is_part FROM purged_file WHERE repo_id = ?1 "                               \
-    "AND (path = ?2 OR (path >= ?3 AND path < ?4)) "                                                         \
+    "AND path >= ?2 AND path < ?4 AND (path = ?2 OR path >= ?3) "                                            \
     "AND (?5 = 0 OR ?6 OR path IN (SELECT path FROM deletion_file WHERE deletion_id = ?5))"
 
 /* Ends `q`. False: it has no rows. */

@@ -17,17 +17,18 @@
 /* The folder above a version tells packages of the same name apart: "a/tool/1.0/tool-1.0.bin" and
  * "b/tool/1.0/tool-1.0.bin". */
 #define FOLDER "iif(a.version = '', a.path, substr(a.path, 1, instr(a.path, '/' || a.version || '/')))"
+#define BY_NAME "INDEXED BY artifact_by_name "
 #define FILES "a.repo_id = ?1 AND a.name = ?2 AND a.doc IS NOT NULL AND instr(a.path, ?3) > 0"
 #define SELECT_FILES                                                                                         \
     "SELECT a.path, a.version, " FOLDER " AS folder, a.size, a.created_ms, a.modified_ms, "                  \
     "(SELECT day FROM download WHERE repo_id = a.repo_id AND path = a.path), "                               \
     "(SELECT sha256 FROM blob WHERE id = a.blob_id), "                                                       \
-    "a.doc, a.replaced_serial, a.origin, a.origin_ms, a.name FROM artifact a WHERE "
-#define PACKAGE_FILES SELECT_FILES FILES " ORDER BY folder, a.version, a.doc"
+    "a.doc, a.replaced_serial, a.origin, a.origin_ms, a.name FROM artifact a "
+#define PACKAGE_FILES SELECT_FILES BY_NAME "WHERE " FILES " ORDER BY folder, a.version, a.doc"
 /* '0' is the byte after '/'. The plus signs make SQLite search by path. */
 #define FILES_BELOW                                                                                          \
     SELECT_FILES                                                                                             \
-    "a.repo_id = ?1 AND a.path > ?2 || '/' AND a.path < ?2 || '0' "                                          \
+    "WHERE a.repo_id = ?1 AND a.path > ?2 || '/' AND a.path < ?2 || '0' "                                    \
     "AND +a.doc IS NOT NULL ORDER BY +a.doc"
 
 static int64_t earlier(int64_t a, int64_t b)
@@ -100,7 +101,7 @@ static void downloads_share(struct meta_reader *r, const struct retention *t, co
 {
     struct sql *q =
         sql_query(r,
-                  "SELECT lower(hex(b.sha256)), max(d.day) FROM artifact a CROSS JOIN download d "
+                  "SELECT lower(hex(b.sha256)), max(d.day) FROM artifact a " BY_NAME "CROSS JOIN download d "
                   "ON d.repo_id = a.repo_id AND d.path = a.path CROSS JOIN blob b ON b.id = a.blob_id "
                   "WHERE a.repo_id = ? AND a.name = ? AND a.doc IS NOT NULL GROUP BY b.sha256",
                   t->repo_id, package);

@@ -145,8 +145,8 @@ bool retention_mark_add(struct meta_reader *r, json_t *commit, int64_t repo_id, 
 
 bool retention_files_exceed(struct meta_reader *r, int64_t repo_id, const char *package, unsigned limit)
 {
-    struct sql *q = sql_read(r, "SELECT 1 FROM artifact WHERE repo_id = ? AND name = ? AND doc IS NOT NULL "
-                                "LIMIT 1 OFFSET ?");
+    struct sql *q = sql_read(r, "SELECT 1 FROM artifact INDEXED BY artifact_by_name "
+                                "WHERE repo_id = ? AND name = ? AND doc IS NOT NULL LIMIT 1 OFFSET ?");
 
     sql_bind(q, "isi", repo_id, package, (int64_t)limit);
     bool exceeds = sql_row(q);
