@@ -27,6 +27,22 @@ CREATE TABLE purged_listing (
     PRIMARY KEY (repo_id, path)
 ) WITHOUT ROWID;
 
+-- Content that has left a path, in whatever way (pantera/meta/artifacts/content_history.h). These rows outlive
+-- their repository too.
+CREATE TABLE former_file (
+    id INTEGER NOT NULL PRIMARY KEY,
+    repo_id INTEGER NOT NULL,
+    path TEXT NOT NULL,
+    sha256 BLOB NOT NULL,
+    name TEXT,
+    version TEXT,
+    from_ms INTEGER NOT NULL,               -- The content came between these two times.
+    written_ms INTEGER NOT NULL,
+    until_ms INTEGER NOT NULL
+);
+CREATE INDEX former_file_by_digest ON former_file (sha256);
+CREATE INDEX former_file_by_path ON former_file (repo_id, path);
+
 -- Tells every node when to erase the traces of purged rows (pantera/meta/erasure.h). At most one row.
 CREATE TABLE erasure (
     id INTEGER NOT NULL PRIMARY KEY CHECK (id = 1),

@@ -6,6 +6,7 @@
 #include "pantera/meta/contents/findings.h"
 #include "pantera/meta/contents/search.h"
 #include "pantera/meta/downloads/search.h"
+#include "pantera/meta/downloads/version_set.h"
 #include "pantera/meta/fleet/workload.h"
 #include "pantera/registry/search_job.h"
 
@@ -35,6 +36,8 @@ struct affected_gaps {
     int64_t oldest_scan_ms;
     bool lacks_sources; /* source_packages_are_missing */
     bool has_layer;     /* a digest is that of an image's layer */
+    bool lacks_history; /* a digest's files may have been removed before that was recorded */
+    json_t *reused;     /* versions that were asked for by name, and have had several contents */
     json_t *unchecked_families, *scanned_families;
     json_t *ids_without_cve; /* of findings in scans */
     json_t *hosted_repos, *unseen_names;
@@ -77,6 +80,7 @@ struct affected {
     json_t *summaries[LISTS]; /* {items, hasMore}, if the request asks for them */
     bool is_contained;        /* for certain, and not only by a declared range */
     const char *unreachable;  /* for download_period_get */
+    int64_t history_from_ms;  /* of the download history */
     json_t *period;           /* "complete" of the answer */
     bool are_contents_ready;
     struct affected_gaps gaps;
@@ -88,16 +92,28 @@ enum err affected_questions_read(struct affected *f, struct why *why);
 void affected_lists_make(struct affected *f);
 void affected_gaps_describe(struct affected *f);
 
+/* Clients got the content at most in the outer period, and no other content in the certain one. */
+struct content_period {
+    int64_t from_ms, certain_from_ms, certain_until_ms, until_ms;
+};
+enum { DOWNLOAD_ROUNDING_MS = SLOT_MINUTE + SLOT_SECOND };
+
 /* downloads.c. Each version in f->downloads has such a label, which says how its downloads are listed. */
 struct download_label {
     enum affected_list list;     /* For LIST_HOSTED, the downloads are only counted. */
     json_t *item;                /* describes the version */
     const int64_t *platform_ids; /* An index omits the clients that also pulled one of these platforms. */
     unsigned platform_count;
-    int64_t from_ms, until_ms; /* when the version had the content that was asked for; 0: no limit */
+    struct content_period *periods; /* when the version had the digest that was asked for; none: always */
+    unsigned period_count;
+    bool is_ambiguous; /* it was asked for by name, but has had several contents */
 };
-/* False if the client has downloaded the version only while it had other content. */
-bool download_is_in_period(const struct download_record *d, const struct download_label *label);
+struct download_match {
+    bool is_possible; /* false: the client has downloaded the version only while it had other content */
+    bool is_certain;  /* its first download had the content */
+    int64_t from_ms;  /* the earliest time at which it can have got the content */
+};
+struct download_match download_match(const struct download_record *d, const struct download_label *label);
 /* Takes the label's item. */
 void affected_downloads_want(struct affected *f, int64_t version_id, struct download_label label);
 void affected_downloads_list(struct affected *f);

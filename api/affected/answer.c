@@ -47,6 +47,7 @@ static void affected_find(struct search_job *j, struct meta_reader *r)
     j->err = affected_questions_read(f, &j->why);
     if (j->err == OK) {
         struct download_period period = download_period_get(r, f->arena, clock_wall_ms(), f->unreachable);
+        f->history_from_ms = period.from_ms;
         f->period = json_in(f->arena, download_period_json(&period));
         f->are_contents_ready = contents_ready(r);
         affected_lists_make(f);
@@ -67,7 +68,7 @@ static const char *verdict_of(const struct affected *f)
         return "possibly_affected";
     if (f->totals[LIST_RUNNING]) /* an image from another registry, or a campaign's digest */
         return "affected";
-    return f->has_skipped_members ? "possibly_affected" : "none_found";
+    return f->has_skipped_members || f->gaps.lacks_history ? "possibly_affected" : "none_found";
 }
 
 static json_t *list_json(const struct affected *f, enum affected_list list)
@@ -208,6 +209,7 @@ static void affected_begin(struct http_request *req, json_t *questions, bool is_
                             .gaps = { .unchecked_families = json_in(a, json_object()),
                                       .scanned_families = json_in(a, json_object()),
                                       .hosted_repos = json_in(a, json_object()),
+                                      .reused = json_in(a, json_object()),
                                       .unseen_names = json_in(a, json_object()),
                                       .other_versions = json_in(a, json_object()),
                                       .ids_without_cve = json_in(a, json_object()),

@@ -35,9 +35,22 @@ void affected_downloads_want(struct affected *f, int64_t version_id, struct down
         download_search_add(f->downloads, label.platform_ids[i], NULL);
 }
 
-bool download_is_in_period(const struct download_record *d, const struct download_label *label)
+/* The history has only a client's first and last download, and rounds those times outwards. */
+struct download_match download_match(const struct download_record *d, const struct download_label *label)
 {
-    return d->last_ms >= label->from_ms && (!label->until_ms || d->first_ms <= label->until_ms);
+    struct download_match match = { .from_ms = INT64_MAX };
+    int64_t first_latest_ms = MIN(d->last_ms, d->first_ms + DOWNLOAD_ROUNDING_MS);
+
+    if (label->period_count == 0)
+        return (struct download_match){ true, !label->is_ambiguous, d->first_ms };
+    for (const struct content_period *p = label->periods; p < label->periods + label->period_count; p++) {
+        if (d->last_ms < p->from_ms || d->first_ms > p->until_ms)
+            continue;
+        match.is_possible = true;
+        match.is_certain |= d->first_ms >= p->certain_from_ms && first_latest_ms <= p->certain_until_ms;
+        match.from_ms = MIN(match.from_ms, MAX(d->first_ms, p->from_ms));
+    }
+    return match;
 }
 
 static const char *user_of(const struct download_record *d)
@@ -130,7 +143,7 @@ static void on_download(const struct download_record *d, void *version_label, vo
     struct listing *l = arg;
     struct affected *f = l->affected;
 
-    if (!download_is_in_period(d, label))
+    if (!download_match(d, label).is_possible)
         return;
     if (label->list == LIST_HOSTED) {
         const char *repo = json_string_at(label->item, "repository");

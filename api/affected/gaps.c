@@ -268,8 +268,17 @@ static void digest_gaps(struct affected *f)
 {
     if (json_object_size(f->digests) > 0)
         gap_add(f, "digests",
-                "copies inside archives and layers, and the downloads of files that have expired or were "
-                "evicted. Downloads are recorded by version, so they include a version's other files");
+                "copies inside archives and layers. Downloads are recorded by version, so they include a "
+                "version's other files");
+    if (f->gaps.lacks_history)
+        gap_add(f, "downloads",
+                "downloads of copies that were evicted, replaced or removed before the upgrade to 0.9.0; ask "
+                "for the package by name too");
+    if (json_object_size(f->gaps.reused) > 0)
+        gap_add(f, "replaced",
+                "which content each client got of %s, because it has changed; ask for the bad file's digest "
+                "to leave out the other clients",
+                names_text(f, f->gaps.reused));
     if (f->gaps.has_layer)
         gap_add(f, "digests", "which images have this layer, and who has pulled them; ask for those images");
 }

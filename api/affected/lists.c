@@ -23,6 +23,7 @@
 #include "api/fleet/fleet.h"
 #include "api/internal.h"
 #include "pantera/base/json.h"
+#include "pantera/meta/artifacts/content_history.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/artifacts/source_package.h"
 #include "pantera/meta/policy/block_part.h"
@@ -174,11 +175,18 @@ static void on_downloaded(const struct downloaded_version *v, void *arg)
     if (s->is_synonym && !v->is_proxied && repo) /* A deleted repository may have been a third-party one. */
         return;
     s->is_seen = true;
-    if (is_namesake || !repo || proxy_is_meant(s, repo->id))
-        affected_downloads_want(
-            f, v->id,
-            (struct download_label){ .list = is_namesake ? LIST_HOSTED : LIST_DOWNLOADS,
-                                     .item = item_new(repo, s->wanted.package, v->version) });
+    if (!is_namesake && repo && !proxy_is_meant(s, repo->id))
+        return;
+    bool is_ambiguous = f->spread && !is_namesake && path_was_reused(f->reader, v->repo_id, v->path);
+    if (is_ambiguous)
+        json_object_set_new(
+            f->gaps.reused,
+            arena_printf(f->arena, "%s%s%s", s->wanted.package, *v->version ? "@" : "", v->version),
+            json_null());
+    affected_downloads_want(f, v->id,
+                            (struct download_label){ .list = is_namesake ? LIST_HOSTED : LIST_DOWNLOADS,
+                                                     .item = item_new(repo, s->wanted.package, v->version),
+                                                     .is_ambiguous = is_ambiguous });
 }
 
 static void on_downloaded_version(const char *version, int64_t since_ms, void *arg)

@@ -17,16 +17,16 @@
 
 #include "pantera/auth.h"
 #include "pantera/base/json.h"
+#include "pantera/meta/artifacts/content_history.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/same_content.h"
-#include "pantera/meta/downloads/version_set.h"
 #include "pantera/meta/policy/file_name.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/image_type.h"
 #include "pantera/meta/repositories/repository.h"
 
 enum { SUSPECTS_MAX = 20000, AUDIT_ROWS_MAX = 200000, DEEDS_MAX = 50000 };
-enum { JOB_TOKEN_LIFETIME_MAX_MS = 12 * 3600 * 1000, ROUNDING_MS = SLOT_MINUTE + SLOT_SECOND };
+enum { JOB_TOKEN_LIFETIME_MAX_MS = 12 * 3600 * 1000 };
 
 #define DIGEST_OF_NOTHING DIGEST_PREFIX "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
@@ -151,17 +151,16 @@ static void address_index(struct spread *s, const struct download_record *d, jso
 static void downloader_expose(struct spread *s, struct arena *scratch, const struct download_record *d,
                               const struct download_label *label)
 {
-    bool began_earlier = d->first_ms < label->from_ms;
+    const struct download_match match = download_match(d, label);
+    int64_t first_latest_ms = MIN(d->last_ms, d->first_ms + DOWNLOAD_ROUNDING_MS);
     const struct suspect exposure = { .id = { d->token ? SUSPECT_TOKEN : SUSPECT_ACCOUNT, d->user, d->token },
                                       .label = d->token_label,
                                       .job = state_read(scratch, d->job),
                                       .reason = EXPOSED_DOWNLOADED,
-                                      .first_ms = MAX(d->first_ms, label->from_ms),
+                                      .first_ms = match.from_ms,
                                       .last_ms = d->last_ms,
-                                      .certain_ms = began_earlier
-                                                        ? d->last_ms
-                                                        : MIN(d->last_ms, d->first_ms + ROUNDING_MS),
-                                      .is_doubtful = began_earlier };
+                                      .certain_ms = match.is_certain ? first_latest_ms : d->last_ms,
+                                      .is_doubtful = !match.is_certain };
 
     if (!has_room_for(s, scratch, exposure.id)) {
         s->unfollowed++;
@@ -400,13 +399,12 @@ static bool change_classify(const struct visit *v, struct deed *deed)
                    strcmp(change->effect, "artifact.put") == 0 || strcmp(change->effect, "import.put") == 0;
     bool is_tag = strcmp(change->effect, "tag.set") == 0;
     struct repository_row repo = { .type = "" };
-    int64_t repo_id = 0;
 
     if (!is_file && !is_tag)
         return true;
-    deed->repository = audit_repository_now(r, v->scratch, change->repository, deed->seq, &repo_id);
+    deed->repository = audit_repository_now(r, v->scratch, change->repository, deed->seq, &deed->repo_id);
     if (is_file || !change->tag)
-        deed->digest = written_digest(v, repo_id, path_of(deed));
+        deed->digest = written_digest(v, deed->repo_id, path_of(deed));
     if (deed->repository)
         (void)repository_get(r, v->scratch, deed->repository, &repo);
     else
@@ -436,17 +434,43 @@ static const char *deed_subject(const struct visit *v, const struct deed *deed)
     return arena_printf(v->scratch, "%s/%s %s", repository, deed->package, deed->version);
 }
 
-/* A release can have files that others have too, such as an unchanged license, and those must stay. The
- * content of the question itself is bad, whenever it came. */
+struct writes {
+    const struct deed *deed;
+    int64_t first_ms, own_ms; /* to any path, and the last one to the deed's path */
+};
+
+static void on_stay(const struct content_stay *stay, void *arg)
+{
+    struct writes *w = arg;
+
+    w->first_ms = MIN(w->first_ms, stay->written_ms);
+    if (stay->repo_id == w->deed->repo_id && strcmp(stay->path, path_of(w->deed)) == 0)
+        w->own_ms = MAX(w->own_ms, stay->written_ms);
+}
+
+/* True if a file had the content before the deed. The log's times can be ahead of the files' dates, so the
+ * date of the deed's own file counts too. */
+static bool is_copy(struct meta_reader *r, const struct deed *deed, const unsigned char sha256[32])
+{
+    struct writes w = { .deed = deed, .first_ms = INT64_MAX };
+
+    content_stays_each(r, sha256, on_stay, &w);
+    return w.first_ms < deed->time_ms && (!w.own_ms || w.first_ms < w.own_ms);
+}
+
+/* True if the deed has brought its content to the registry. A promoted release or an unchanged license is
+ * somebody else's, and must stay. The content of the question itself is bad, whenever it came. */
 static bool is_new(const struct spread *s, const struct deed *deed)
 {
+    struct meta_reader *r = s->affected->reader;
     unsigned char sha256[32];
 
     if (!digest_decode(deed->digest, sha256) || strcmp(deed->digest, DIGEST_OF_NOTHING) == 0)
         return false;
-    int64_t arrival_ms = content_arrival_ms(s->affected->reader, sha256);
-    return !arrival_ms || arrival_ms >= deed->by->first_ms ||
-           json_object_get(s->affected->digests, deed->digest);
+    if (json_object_get(s->affected->digests, deed->digest))
+        return true;
+    int64_t arrival_ms = content_arrival_ms(r, sha256); /* Layers have no stays. */
+    return (!arrival_ms || arrival_ms >= deed->by->first_ms) && !is_copy(r, deed, sha256);
 }
 
 /* Steps arrive newest first, so a deed that was repeated has its latest time. */

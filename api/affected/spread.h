@@ -4,8 +4,8 @@
  *   suspect    a credential that has downloaded the version, or that another suspect has made
  *   exposure   the moment at which it did so, or was made
  *   deed       something that a suspect did after its exposure, according to the audit log
- *   new        Content is new if a suspect has uploaded it, and the registry did not have it before that
- *              suspect's exposure. A release is known by the digests of its new files.
+ *   new        Content is new if a suspect's deed has brought it to the registry, so that no file had it
+ *              before. A release is known by the digests of its new files.
  *   certain    We know that the infected machine did it. Otherwise, it only possibly did.
  *
  * Everything belongs to the arena of the request's search job. */
@@ -59,6 +59,7 @@ struct deed {
     int64_t seq, time_ms;
     const char *action, *resource;
     const char *repository; /* its present name; NULL: it is deleted, or the deed is in no repository */
+    int64_t repo_id;        /* 0 in the same cases */
     const char *package, *version, *tag;
     const char *release_key; /* the same for all deeds about one release; NULL for DEED_OTHER */
     const char *digest;      /* of the file of a DEED_RELEASE; NULL: we cannot tell */

@@ -217,7 +217,7 @@ static void on_release_download(const struct download_record *d, void *label, vo
                                         d->token };
     const char *key = d->token ? d->token : id.name;
 
-    if (download_is_in_period(d, label) && !spread_has_suspect(v->spread, id))
+    if (download_match(d, label).is_possible && !spread_has_suspect(v->spread, id))
         json_object_set_new_nocheck(v->keys, *key || !d->address ? key : d->address, json_null());
 }
 

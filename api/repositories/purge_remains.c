@@ -83,7 +83,7 @@ static void on_copy(const struct content_copy *copy, void *arg)
     struct arena a;
 
     /* A mark is only the server's note that a manifest's layers are being collected. */
-    if (copy->state == CONTENT_PURGED || purge_scope_has(&s->remains.scope, copy) ||
+    if (purge_scope_has(&s->remains.scope, copy) ||
         (copy->is_hidden && *copy->path == '.' && type_has_parts(copy->type)))
         return;
     arena_init(&a);

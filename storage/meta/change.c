@@ -84,7 +84,7 @@ static const struct watched {
     UNCACHED("deletion"), UNCACHED("deletion_file"), UNCACHED("deletion_usage"), UNCACHED("deleted_review"),
     UNCACHED("deletion_store"), UNCACHED("overwritten_file"),
     UNCACHED("store_shortage"),
-    UNCACHED("purged_repository"), UNCACHED("purged_listing"), UNCACHED("erasure"),
+    UNCACHED("purged_repository"), UNCACHED("purged_listing"), UNCACHED("erasure"), UNCACHED("former_file"),
     UNCACHED("audit_change"), UNCACHED("kept_campaign_label"), UNCACHED("scim_user"),
     UNCACHED("scim_disabled"),
     UNCACHED("audit_token"), UNCACHED("caller_minute"), UNCACHED("storage_key"), UNCACHED("rejected_token"),

@@ -1,16 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compares `affected` with the clients' own record, across restarts and an upgrade from 0.6.0."""
 import collections
+import hashlib
 import random
 import time
 from datetime import datetime
 
 import pytest
 
-from download_record import BEHIND_INGRESS, affected
+from download_record import BEHIND_INGRESS, affected, downloads
 from npm_kit import api_token, publish, put_npm
 from pantera import Patient, wait_until
-from upgrades import TODAY, replace_all, run_release, wait_state
+from upgrades import TODAY, replace, replace_all, run_release, wait_state
 
 VERSIONS = [f"1.{minor}.0" for minor in range(15)]
 SLACK_SECONDS = 3  # Responses have whole seconds, and the leader corrects the times of a late report.
@@ -91,3 +92,20 @@ def test_a_download_is_found_or_inside_a_gap(make_cluster, seed):
         fleet.run_jobs()
         fleet.restart(is_clean)
     fleet.check()
+
+
+def test_a_digest_of_a_file_that_an_earlier_release_has_forgotten_is_possibly_affected(make_node):
+    node = make_node(start=False)
+    run_release(node, "0.8.0")
+    admin = node.start().admin()
+    admin.put_repo("files")
+    admin.put("/files/setup.sh", b"worm")
+    admin.get("/files/setup.sh")
+    downloads(admin, "file:setup.sh", 1)
+    admin.put("/files/setup.sh", b"fixed")
+    replace(node, TODAY)
+    wait_state(admin, "done")
+
+    answer = affected(admin, f"sha256:{hashlib.sha256(b'worm').hexdigest()}")
+    assert answer["verdict"] == "possibly_affected"
+    assert "downloads" in (gap["kind"] for gap in answer["unchecked"])

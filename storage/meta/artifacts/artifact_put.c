@@ -331,6 +331,8 @@ static enum err path_set(struct txn *t, struct put *p, const struct current *c, 
         document_tail_drop(t, p->repo_id, p->path);
     if (file.replaces || !c->exists)
         tag_history_add(t, p->repo_id, p->path, p->digests.sha256, put_action(p));
+    if (file.replaces)
+        content_stay_end(t, p->repo_id, p->path);
     row_write(t, p, c, blob);
     if (file.replaces && !p->hidden)
         attachment_mark(t, p->repo_id, p->path, false);

@@ -14,6 +14,7 @@ void artifact_row_delete(struct txn *t, int64_t repo_id, const char *path)
 {
     audit_note_file(t, "artifact.delete", repo_id, path);
     tag_history_add(t, repo_id, path, NULL, "delete");
+    content_stay_end(t, repo_id, path);
     store_count_file(t, repo_id, path, -1);
     check(sql_run(t, "DELETE FROM artifact WHERE repo_id = ? AND path = ?", repo_id, path) == OK);
     document_tail_drop(t, repo_id, path);

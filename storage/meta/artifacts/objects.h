@@ -62,6 +62,11 @@ int64_t counter_next(struct txn *t, const char *name);
  * difference (repository_stats; dashboard.c). */
 void stats_add(struct txn *t, int64_t repo_id, int64_t artifacts, int64_t bytes);
 void stats_drop(struct txn *t, int64_t repo_id);
+/* content_history.c. Call content_stay_end before a file is deleted or gets other content. The other two are
+ * about the stays that ended before a time; content_history_trim returns true if more may be left. */
+void content_stay_end(struct txn *t, int64_t repo_id, const char *path);
+bool content_history_has_older(struct meta_reader *r, int64_t before_ms);
+bool content_history_trim(struct txn *t, int64_t before_ms);
 /* absence.c. absences_purge deletes the paths from `first` to before `end`; true: more may be left. */
 void absence_delete(struct txn *t, int64_t repo_id, const char *path);
 bool absences_purge(struct txn *t, int64_t repo_id, const char *first, const char *end);

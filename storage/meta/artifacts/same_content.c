@@ -10,32 +10,20 @@
     "LEFT JOIN repository r ON r.id = f.repo_id LEFT JOIN deleted_repository k ON k.repo_id = f.repo_id "    \
     "LEFT JOIN deletion d ON d.id = k.deletion_id WHERE ifnull(r.id, d.id) IS NOT NULL AND "
 #define SAME_BLOBS BLOBS_WITH("?1")
-#define ARRIVAL "SELECT min(created_ms) FROM blob WHERE id IN " SAME_BLOBS
-/* Content comes to a path no earlier than to the registry, and only after the path's earlier content has
- * left. A file's own dates do not tell, because a copy keeps them and an identical upload renews them. */
-#define OTHER_CONTENT_LEFT                                                                                   \
-    "SELECT ifnull(max(e.deleted_ms), 0) FROM deleted_artifact e CROSS JOIN blob b ON b.id = e.blob_id "     \
-    "WHERE e.repo_id = f.repo_id AND e.path = f.path AND b.sha256 <> ?1"
 #define FILES                                                                                                \
     "SELECT iif(r.id, ?2, ?3), f.repo_id, ifnull(r.type, d.type), path, f.name, version, doc IS NULL, 0, "   \
-    "d.id, max((" ARRIVAL "), (" OTHER_CONTENT_LEFT ")), 0 "                                                 \
-    "FROM artifact f INDEXED BY artifact_by_blob " WITH_REPOSITORY "blob_id IN " SAME_BLOBS
+    "d.id FROM artifact f INDEXED BY artifact_by_blob " WITH_REPOSITORY "blob_id IN " SAME_BLOBS
 #define DELETED_FILES                                                                                        \
     "SELECT ?3, f.repo_id, ifnull(r.type, d.type), path, f.name, version, hidden & 1, f.id, "                \
-    "ifnull(d.id, f.deletion_id), max((" ARRIVAL "), (" OTHER_CONTENT_LEFT " AND e.id < f.id)), "            \
-    "f.deleted_ms FROM deleted_artifact f INDEXED BY deleted_artifact_by_blob " WITH_REPOSITORY              \
-    "blob_id IN " SAME_BLOBS
-#define PURGED_FILES                                                                                         \
-    "SELECT ?4, repo_id, type, path, f.name, version, is_part, 0, 0, 0, f.purged_ms FROM purged_file f "     \
-    "CROSS JOIN purged_repository USING (repo_id) WHERE sha256 = ?1"
+    "ifnull(d.id, f.deletion_id) FROM deleted_artifact f INDEXED BY "                                        \
+    "deleted_artifact_by_blob " WITH_REPOSITORY "blob_id IN " SAME_BLOBS
 
 void content_copies_each(struct meta_reader *r, const unsigned char sha256[32],
                          void (*each)(const struct content_copy *copy, void *arg), void *arg)
 {
-    enum { STATE, REPO_ID, TYPE, PATH, NAME, VERSION, IS_HIDDEN, FILE_ID, DELETION_ID, FROM, UNTIL };
-    struct sql *q =
-        sql_query(r, FILES " UNION ALL " DELETED_FILES " UNION ALL " PURGED_FILES, sql_bytes(sha256, 32),
-                  (int64_t)CONTENT_STORED, (int64_t)CONTENT_DELETED, (int64_t)CONTENT_PURGED);
+    enum { STATE, REPO_ID, TYPE, PATH, NAME, VERSION, IS_HIDDEN, FILE_ID, DELETION_ID };
+    struct sql *q = sql_query(r, FILES " UNION ALL " DELETED_FILES, sql_bytes(sha256, 32),
+                              (int64_t)CONTENT_STORED, (int64_t)CONTENT_DELETED);
 
     while (sql_row(q)) {
         const struct content_copy copy = { .state = (enum content_state)sql_int(q, STATE),
@@ -46,9 +34,7 @@ void content_copies_each(struct meta_reader *r, const unsigned char sha256[32],
                                            .version = sql_str(q, VERSION, NULL),
                                            .is_hidden = sql_int(q, IS_HIDDEN) != 0,
                                            .file_id = sql_int(q, FILE_ID),
-                                           .deletion_id = sql_int(q, DELETION_ID),
-                                           .from_ms = sql_int(q, FROM),
-                                           .until_ms = sql_int(q, UNTIL) };
+                                           .deletion_id = sql_int(q, DELETION_ID) };
         each(&copy, arg);
     }
     sql_end(q);
@@ -56,5 +42,5 @@ void content_copies_each(struct meta_reader *r, const unsigned char sha256[32],
 
 int64_t content_arrival_ms(struct meta_reader *r, const unsigned char sha256[32])
 {
-    return sql_number(r, ARRIVAL, sql_bytes(sha256, 32));
+    return sql_number(r, "SELECT min(created_ms) FROM blob WHERE id IN " SAME_BLOBS, sql_bytes(sha256, 32));
 }

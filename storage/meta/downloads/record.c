@@ -64,6 +64,17 @@ void downloaded_files_each(struct meta_reader *r, const char *family, const char
     sql_end(q);
 }
 
+void downloaded_images_each(struct meta_reader *r, const char *digests,
+                            void (*each)(const struct downloaded_version *version, void *arg), void *arg)
+{
+    struct sql *q = sql_query(r, VERSIONS "WHERE +version IN (SELECT j.key FROM json_each(?) j)", digests);
+    while (sql_row(q)) {
+        const struct downloaded_version v = version_of(q);
+        each(&v, arg);
+    }
+    sql_end(q);
+}
+
 int64_t downloaded_version_id(struct meta_reader *r, int64_t repo_id, const char *family, const char *key,
                               const char *version)
 {

@@ -169,7 +169,7 @@ bool download_limits_apply(struct txn *t, const json_t *settings, int64_t rows_b
 
     while (!is_spent && oldest_remove(t, kept_ms, arg_int(settings, "max_rows", DOWNLOAD_MAX_ROWS)))
         is_spent = txn_spent(t) && download_rows_add(t, 0) <= rows_before;
-    return unused_step(t) || is_spent;
+    return unused_step(t) || content_history_trim(t, kept_ms) || is_spent;
 }
 
 /* --- erasure --- */
@@ -199,7 +199,8 @@ bool download_sweep_due(struct meta_reader *r, int64_t settled_ms)
     int64_t oldest_ms = oldest_time(sql_read(r, OLDEST_OF_ALL));
 
     /* The nodes' reports apply the limit of age too, so a sweep is needed only if they fall behind. */
-    if (oldest_ms < download_oldest_kept_ms(settings, settled_ms) - DOWNLOAD_HEARTBEAT_MS)
+    int64_t overdue_ms = download_oldest_kept_ms(settings, settled_ms) - DOWNLOAD_HEARTBEAT_MS;
+    if (oldest_ms < overdue_ms || content_history_has_older(r, overdue_ms))
         return true;
     struct sql *q = sql_query(r,
                               "SELECT 1 FROM download_erasure UNION ALL "

@@ -19,7 +19,7 @@ from drivers import FORMATS, Docker, Maven, Npm
 from job_issuer import GRANT, job_token, key_set, trust_rule
 from npm_clients import Home
 from npm_kit import api_token, publish, put_npm, put_proxy
-from oci import make_repo
+from oci import make_proxy, make_repo, sha
 from pantera import PASSWORD, ROOT, Client, wait_until
 from replicas import change_replica
 
@@ -493,12 +493,12 @@ def test_a_block_reaches_every_copy(admin):
 def test_files_whose_digests_the_audit_log_lacks_are_found_or_reported(admin):
     """The entry of a commit has the digests of its first 100 files."""
     cli, token = admin_cli(admin.node), robot_token(admin, "ci")
-    infect(admin, Client(admin.node, token=token))
+    client = infect(admin, Client(admin.node, token=token))
     put_repos(admin, "maven", "stage", "prod")
     for n in range(101):
-        upload(admin, f"/stage/org/x/lib/1.0/lib-1.0-part{n}.jar", f"part {n}".encode())
+        upload(client, f"/stage/org/x/lib/1.0/lib-1.0-part{n}.jar", f"part {n}".encode())
     cli_with(admin, token)("package", "copy", "stage", "org.x:lib", "1.0", "prod")
-    assert [len(digests) for (digests,) in listed(admin, "published", "digests")] == [101]
+    assert [len(digests) for (digests,) in listed(admin, "published", "digests")] == [101, 101]
 
     cli("repo", "delete", "prod", "--yes")
     assert "uploads" in gaps(admin) and run(cli, "contain", WORM, "--dry-run")[0] == FAILED
@@ -531,6 +531,48 @@ def test_older_content_and_namesakes_are_not_blocked(admin):
     assert [status_of(admin, name, repo=repo) for name, repo in clean] == [200] * 3
     files = (f"/files/kit/{path}" for path in ("1.0/LICENSE", "1.1/empty", "1.1/run.sh"))
     assert statuses(admin, *files) == [200, 200, 403]
+
+
+def test_a_copy_of_a_release_that_somebody_else_published_after_the_exposure_is_not_blocked(admin):
+    cli, token, image = admin_cli(admin.node), robot_token(admin, "ci"), Docker()
+    client, pipeline = infect(admin, Client(admin.node, token=token)), cli_with(admin, token)
+    admin.put_role("publisher", {"adapter_basic_permissions": {"*": ["read", "write", "delete"]}})
+    put_repos(admin, "npm", "prod")
+    put_repos(admin, "docker", "stage", "live")
+    put_repos(admin, "file", "files")
+    for name in "copied", "promoted":
+        release(admin, name)
+    assert image.publish(admin, "stage", "app", "1", "clean").status < 300
+    upload(admin, "/files/tool", b"clean")
+    release(client, "own")
+
+    pipeline("package", "copy", "npm", "copied", "1.0.1", "prod")
+    pipeline("package", "promote", "npm", "promoted", "1.0.1", "prod")
+    pipeline("package", "promote", "npm", "own", "1.0.1", "prod")
+    assert image.publish(client, "live", "app", "1", "clean").status < 300
+    upload(client, "/files/latest/tool", b"clean")
+
+    assert listed(admin, "published", "repository", "package") == [("npm", "own"), ("prod", "own")]
+    shown = cli(*CONTAIN)
+    for change in "prod/copied 1.0.1", "prod/promoted 1.0.1", "live/app", "files/latest/tool":
+        assert change in shown
+    assert [status_of(admin, name, repo="prod") for name in ("copied", "promoted", "own")] == [200, 200, 403]
+    assert [image.download(admin, "live", "app", "1").status, *statuses(admin, "/files/tool")] == [200, 200]
+
+
+def test_a_mirrored_public_image_is_not_blocked(admin, make_node):
+    kind, outside = Docker(), make_node().admin()
+    make_repo(outside, "public")
+    open_to_everyone(outside)
+    assert kind.publish(outside, "public", "base", "1", "clean").status < 300
+    make_proxy(admin, "hub", f"http://127.0.0.1:{outside.node.port}")
+    make_repo(admin, "images")
+    client = infect(admin, robot(admin, "ci"))
+    digest = sha(kind.download(client, "hub", "public/base", "1").body)
+    wait_until("the copy", lambda: affected(admin, digest)["stored"]["total"])
+    assert kind.publish(client, "images", "base", "1", "clean").status < 300
+    assert listed(admin, "published", "package") == []
+    assert ("artifact.publish", f"images/base {digest}") in listed(admin, "changes", "action", "resource")
 
 
 def test_earlier_blocks_become_lasting_and_join_the_campaign(admin):

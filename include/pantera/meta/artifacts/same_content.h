@@ -5,7 +5,7 @@
 
 #include "pantera/meta.h"
 
-enum content_state { CONTENT_STORED, CONTENT_DELETED, CONTENT_PURGED };
+enum content_state { CONTENT_STORED, CONTENT_DELETED };
 
 /* Its strings are valid during the callback. */
 struct content_copy {
@@ -17,7 +17,6 @@ struct content_copy {
     bool is_hidden;             /* a layer, or an index */
     int64_t file_id;            /* of its row among the deleted files, or 0 */
     int64_t deletion_id;        /* whose undo would bring it back, or 0 */
-    int64_t from_ms, until_ms;  /* The path had this content at most in this period. until_ms 0: until now. */
 };
 
 void content_copies_each(struct meta_reader *r, const unsigned char sha256[32],

@@ -52,6 +52,10 @@ void downloaded_versions_each(struct meta_reader *r, const char *family, const c
  * versions of the family, so call it on the pool. */
 void downloaded_files_each(struct meta_reader *r, const char *family, const char *name,
                            void (*each)(const struct downloaded_version *version, void *arg), void *arg);
+/* The same for the images whose manifests have one of `digests`, a JSON object with "sha256:HEX" as keys. It
+ * reads all versions. */
+void downloaded_images_each(struct meta_reader *r, const char *digests,
+                            void (*each)(const struct downloaded_version *version, void *arg), void *arg);
 /* Finds one version, spelled as it is stored. Returns 0 if nobody has downloaded it. */
 int64_t downloaded_version_id(struct meta_reader *r, int64_t repo_id, const char *family, const char *key,
                               const char *version);
