@@ -174,10 +174,27 @@ static int plan_run(struct containment *c, const struct plan *plan)
 
 /* --- the command --- */
 
+/* True if downloads are missing from a time at which the worm was spreading. Without a known download, that
+ * can be any time. Times in RFC 3339 compare as text. */
+static bool has_history_gap(const json_t *answer)
+{
+    const char *first = "";
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach (items_of(answer, "credentials"), i, item)
+        if (i == 0 || strcmp(json_get_text(item, "since"), first) < 0)
+            first = json_get_text(item, "since");
+    json_array_foreach (json_get_nested(answer, "downloads.complete.gaps"), i, item)
+        if (!json_string_at(item, "until") || strcmp(json_get_text(item, "until"), first) >= 0)
+            return true;
+    return false;
+}
+
 /* Returns why a worm may still be at large after the plan has been carried out, or NULL. */
 static const char *shortfall_of(const json_t *answer)
 {
-    static const char *const kinds[] = { "credentials", "audit", "spread", "uploads", "downloads" };
+    static const char *const kinds[] = { "credentials", "audit", "spread", "uploads", "downloads", "hosted" };
     const json_t *gap;
     size_t i;
 
@@ -187,6 +204,8 @@ static const char *shortfall_of(const json_t *answer)
         for (size_t k = 0; k < sizeof kinds / sizeof *kinds; k++)
             if (strcmp(json_get_text(gap, "kind"), kinds[k]) == 0)
                 return "not everything could be followed; handle what was not checked by hand";
+    if (has_history_gap(answer))
+        return "the download history has a gap; bring back any node that is down, or search its access log";
     return NULL;
 }
 

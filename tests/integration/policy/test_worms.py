@@ -396,6 +396,22 @@ def test_following_nothing_is_no_success(admin):
     assert is_incomplete("npm:open@1.0.1")
 
 
+def test_downloads_that_may_be_missing_are_no_success(admin, tmp_path):
+    node, advisory = admin.node, tmp_path / "advisory.json"
+    infect(admin, robot(admin, "ci"))
+    package = {"package": {"ecosystem": "npm", "name": "color-kit"}, "versions": ["2.0.1"]}
+    advisory.write_text(json.dumps({"id": "MAL-1", "modified": "2025-09-08T00:00:00Z", "affected": [package]}))
+    admin_cli(node)("advisory", "import", str(advisory))
+    code, out, _ = run(admin_cli(node), "contain", "MAL-1", *CONTAIN[2:])
+    assert code == FAILED and "hosted packages" in out and "There is nothing" not in out
+
+    now_ms = int(time.time() * 1000)
+    for until_ms, expected in (now_ms - 3600_000, 0), (now_ms, FAILED):
+        node.stop()
+        change_replica(node, f"INSERT INTO download_gap VALUES (NULL, 2, 1, {until_ms}, 'unreported')")
+        assert run(admin_cli(node.start()), *CONTAIN)[0] == expected
+
+
 def test_the_other_credentials_on_an_infected_machine_are_possibly_exposed(admin):
     installs, publishes, elsewhere = (robot(admin, "web", label) for label in ("install", "publish", "far"))
     stranger = robot(admin, "api")

@@ -148,7 +148,8 @@ static void repository_delete_sweeps_in_steps(void **state)
     assert_int_equal(fx_int(fx, "SELECT count(*) FROM artifact WHERE repo_id > 3"), 0);
     assert_false(sweep_pending(fx->reader)); /* it is kept for an undo */
     assert_int_equal(fx_run(fx, "deletion.purge", json_pack("{s:i}", "id", 1), NULL), OK);
-    fx->meta->budget.rows = 38; /* a file, its blob, its garbage and the name that `g` keeps are four rows */
+    /* A file, its blob, its garbage, its history and the name that `g` keeps are five rows. */
+    fx->meta->budget.rows = 48;
     for (unsigned steps = 0;; steps++) {
         assert_true(steps < 4);
         assert_true(sweep_pending(fx->reader));
