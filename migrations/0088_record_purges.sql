@@ -27,8 +27,8 @@ CREATE TABLE purged_listing (
     PRIMARY KEY (repo_id, path)
 ) WITHOUT ROWID;
 
--- Content that has left a path, in whatever way (pantera/meta/artifacts/content_history.h). These rows outlive
--- their repository too.
+-- Content that has left a path, in whatever way (pantera/meta/artifacts/content_history.h). These rows
+-- outlive their repository too.
 CREATE TABLE former_file (
     id INTEGER NOT NULL PRIMARY KEY,
     repo_id INTEGER NOT NULL,

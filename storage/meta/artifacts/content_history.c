@@ -10,8 +10,8 @@
 /* A file's own dates give only limits, because a copy or an overwrite keeps `created_ms`, and an identical
  * upload renews `modified_ms`. */
 #define FILE_FROM "min(f.modified_ms, max(f.created_ms, b.created_ms))"
-/* A proxy hides the files of its images, although clients download them. */
-#define IS_SERVED "(+f.doc NOT NULL OR (SELECT type FROM repository WHERE id = f.repo_id) = 'docker-proxy')"
+/* A proxy hides the tags and manifests of its images, although clients download them. */
+#define IS_SERVED "(+f.doc NOT NULL OR instr(f.path, '/_tags/') OR instr(f.path, '/_manifests/'))"
 
 /* --- recording --- */
 

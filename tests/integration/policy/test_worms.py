@@ -400,7 +400,8 @@ def test_downloads_that_may_be_missing_are_no_success(admin, tmp_path):
     node, advisory = admin.node, tmp_path / "advisory.json"
     infect(admin, robot(admin, "ci"))
     package = {"package": {"ecosystem": "npm", "name": "color-kit"}, "versions": ["2.0.1"]}
-    advisory.write_text(json.dumps({"id": "MAL-1", "modified": "2025-09-08T00:00:00Z", "affected": [package]}))
+    record = {"id": "MAL-1", "modified": "2025-09-08T00:00:00Z", "affected": [package]}
+    advisory.write_text(json.dumps(record))
     admin_cli(node)("advisory", "import", str(advisory))
     code, out, _ = run(admin_cli(node), "contain", "MAL-1", *CONTAIN[2:])
     assert code == FAILED and "hosted packages" in out and "There is nothing" not in out

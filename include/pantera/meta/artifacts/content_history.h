@@ -2,7 +2,7 @@
 /* Says where and when clients could download some content, even if the registry no longer has it.
  * Terms:   a *stay* is the time for which one path had that content. A stay that has ended, in whatever way,
  *          is remembered for as long as the download history keeps its downloads.
- * Not:     indexes, and the layers of hosted images; the bytes that are stored now (same_content.h).
+ * Not:     indexes and layers; the bytes that are stored now (same_content.h).
  * Threads: the pool. Strings are valid until `each` returns. */
 #ifndef PANTERA_META_ARTIFACTS_CONTENT_HISTORY_H
 #define PANTERA_META_ARTIFACTS_CONTENT_HISTORY_H
