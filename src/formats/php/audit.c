@@ -221,8 +221,7 @@ static void on_offers(struct http_request *req, enum err e, const struct why *wh
     const json_t *offers = e ? NULL : json_in(&req->arena, json_read(data, size, 0, NULL));
 
     audit->apis = json_object_get(offers, "apis");
-    bool lacks_root = json_integer_value(json_object_get(offers, "roots")) < audit->proxy_count;
-    if ((e == OK || e == ERR_NOT_FOUND) && lacks_root)
+    if ((e == OK || e == ERR_NOT_FOUND) && why_cause(why) == CAUSE_MEMBER_SILENT)
         audit_merger_add_failure(audit->merger);
     if (json_array_size(audit->apis) && json_object_get(offers, "metadata"))
         audit_merger_skip_upstream(audit->merger);

@@ -51,8 +51,8 @@ json_t *php_describe(const struct releases *all);
 /* --- warnings.c: upstream's security advisories and filter lists. Pure --- */
 #define PHP_AUDIT_PATH "security-advisories.json"
 #define PHP_SUMMARY_PATH "filter-summary.json"
-/* What the upstreams offer: {roots, apis?: [{url, proxy}], metadata?, lists?, summary?}. `roots` counts those
- * that have answered, and `metadata` means that one has advisories but no API. */
+/* What the upstreams offer: {apis?: [{url, proxy}], metadata?, lists?, summary?}. `metadata` means that one
+ * has advisories but no API. */
 extern const struct document php_offers;
 extern const struct document php_summary; /* the names on the filter lists */
 /* `offers` NULL: the upstreams can't be asked now. Then the API is announced, so that an audit fails. */

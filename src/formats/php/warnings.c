@@ -65,15 +65,12 @@ static enum err offers_compose(const struct document_request *q, const struct do
                                struct why *why)
 {
     json_t *offers = json_object();
-    json_int_t roots = 0;
 
     (void)why;
     for (unsigned i = 0; i < count; i++) {
         advisories_offer(offers, q->arena, &sources[i]);
         lists_offer(offers, q->arena, &sources[i]);
-        roots += sources[i].proxied;
     }
-    json_object_set_new(offers, "roots", json_integer(roots));
     return document_json(offers, ret, answer);
 }
 

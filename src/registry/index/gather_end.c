@@ -87,6 +87,16 @@ static void answer_file(struct gather *g, struct composed *c)
         composed_release(older);
 }
 
+/* A format can tell by the cause that the document lacks a member that has failed or denied the request. */
+static void document_hand_over(const struct gather *g, const struct composed *c)
+{
+    struct why why = { "" };
+
+    if (g->left_out.length || c->partial)
+        fail_because(&why, ERR_UPSTREAM, CAUSE_MEMBER_SILENT, "some members could not be checked");
+    g->done(g->req, OK, &why, c->data ? c->data : "", c->size, g->arg);
+}
+
 /* Takes the reference to `c`. */
 static void gather_answer(struct gather *g, struct composed *c)
 {
@@ -105,7 +115,7 @@ static void gather_answer(struct gather *g, struct composed *c)
         if (req)
             partial_warn(req, c, &g->left_out);
         if (req && g->done)
-            g->done(req, OK, c->why, c->data ? c->data : "", c->size, g->arg);
+            document_hand_over(g, c);
         else if (req && g->document.file)
             answer_file(g, c);
         else if (req)

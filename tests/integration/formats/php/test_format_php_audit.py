@@ -82,14 +82,15 @@ def test_a_group_asks_the_api_of_each_upstream(bench):
 
 @pytest.mark.parametrize("first, second, is_partial", [
     ("api", "metadata", True), ("api", "refusing", True),
-    ("api", "api", False), ("metadata", "metadata", False), ("api", "plain", False)])
+    ("api", "api", False), ("metadata", "metadata", False), ("api", "plain", False),
+    ("api", "missing", False), ("metadata", "missing", False)])
 def test_an_audit_says_that_it_has_left_out_an_upstream(bench, first, second, is_partial):
     offers = {"api": {"metadata": True, "api-url": "/api"}, "metadata": {"metadata": True}, "plain": {}}
     bench.offer("api", {"advisories": [], "warning": "this API ends soon"})
     for name, kind in (("a", first), ("b", second)):
         if kind == "refusing":
             bench.up.faults[f"{name}/packages.json"] = bench.up.status(403)
-        else:
+        elif kind != "missing":
             bench.offer(f"{name}/packages.json",
                         {"metadata-url": "/p2/%package%.json", "security-advisories": offers[kind]})
     group = bench.repository("php-group", members=[bench.proxy("php", "/a"), bench.proxy("php", "/b")])
