@@ -6,6 +6,7 @@
 #include "src/registry/members.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/policy/notation.h"
+#include "src/registry/proxy/quarantine.h"
 
 const struct repo *member_repo(struct registry *r, const struct group_member *m)
 {
@@ -58,6 +59,7 @@ void members_with_stand_ins(struct registry *r, struct arena *a, const struct re
         m.name = arena_strdup(a, m.name);
         ret->list[ret->count++] = m;
     }
+    quarantine_drop_mirrors(r, repo, package, ret);
 }
 
 void members_drop_stand_ins(struct members *m)

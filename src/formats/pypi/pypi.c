@@ -256,6 +256,7 @@ const struct format pypi_format = {
     .rules.has_distinct_builds = true,
     .rules.model = &pypi_model,
     .rules.validate = pypi_validate,
+    .rules.has_quarantines = true,
     .rules.labels = labels,
     .rules.tail_merge = project_tail_merge,
     .account_routes = pypi_account_routes,

@@ -664,7 +664,7 @@ static void open_or_ask(struct source *s, const struct repo *repo)
         break;
     case PLAN_SERVE_AND_REFRESH:
         figure_add(repo, FIGURE_EXPIRED, 1);
-        refresh_begin(s, repo);
+        refresh_begin(s->worker, repo, s->document, s->caller);
         open_cached(s, repo);
         break;
     case PLAN_NOT_FOUND:

@@ -84,7 +84,7 @@ void source_read_stored(struct source *s, source_cb *done, void *arg);
 void source_drop_stored(struct source *s);
 
 /* source_refresh.c, and what it needs of source.c */
-void refresh_begin(const struct source *expired, const struct repo *repo);
+void refresh_begin(struct worker *w, const struct repo *proxy, const struct document *d, uint64_t caller);
 struct source *source_new(struct worker *w, const struct repo *repo, const struct document *d,
                           uint64_t caller, source_cb *done, void *arg);
 void open_proxy(struct source *s, const struct repo *repo);

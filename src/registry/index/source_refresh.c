@@ -23,13 +23,12 @@ void refreshes_stop(struct registry *r)
 }
 
 /* Opens the document once more, with a source that waits for upstream and outlives the request. */
-void refresh_begin(const struct source *expired, const struct repo *repo)
+void refresh_begin(struct worker *w, const struct repo *proxy, const struct document *d, uint64_t caller)
 {
-    if (flight_is_running(repo->id, expired->path) || expired->worker->registry->closing)
+    if (flight_is_running(proxy->id, d->path) || w->registry->closing)
         return;
-    struct source *s =
-        source_new(expired->worker, repo, expired->document, expired->caller, on_refreshed, NULL);
-    struct document copy = document_copy(&s->arena, expired->document);
+    struct source *s = source_new(w, proxy, d, caller, on_refreshed, NULL);
+    struct document copy = document_copy(&s->arena, d);
     s->document = arena_memdup(&s->arena, &copy, sizeof copy);
     s->background = true;
     s->prev = &s->worker->registry->refreshes;
@@ -37,5 +36,5 @@ void refresh_begin(const struct source *expired, const struct repo *repo)
     if (s->next)
         s->next->prev = &s->next;
     *s->prev = s;
-    open_proxy(s, repo);
+    open_proxy(s, proxy);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "pantera/base/cache.h"
+#include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/work.h"
 #include "pantera/meta/advisories/reported.h"
@@ -95,6 +96,15 @@ bool policy_has_cooldown(struct registry *r, const struct repo *repo, const char
 
     policy_view_release(v);
     return enabled;
+}
+
+uint32_t policy_quarantine_remote(struct registry *r, const struct repo *proxy, const char *package)
+{
+    struct policy_view *v = policy_view_get(r, proxy, package);
+    uint32_t remote = v->quarantine_until_ms > clock_wall_ms() ? v->quarantine_remote : 0;
+
+    policy_view_release(v);
+    return remote;
 }
 
 /* --- the view of all packages under a rule for advisories --- */

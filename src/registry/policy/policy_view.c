@@ -69,6 +69,10 @@ static void add_block(const struct block *b, void *arg)
 
     if (!block_applies(b, v->repo_id, v->is_third_party))
         return;
+    if (block_quarantine_remote(b)) {
+        v->quarantine_remote = block_quarantine_remote(b);
+        v->quarantine_until_ms = b->until_ms;
+    }
     bool is_of_synonym = v->synonym && strcmp(b->key, v->synonym) == 0;
     *block_append(v) = (struct policy_block){
         .key = is_of_synonym ? v->key : arena_strdup(&v->arena, b->key),

@@ -57,6 +57,8 @@ struct policy_view {
     unsigned count, capacity;
     struct policy_block *blocks; /* sorted by key */
     unsigned block_count, block_capacity;
+    uint32_t quarantine_remote; /* block_quarantine_remote of one of these blocks; or 0 */
+    int64_t quarantine_until_ms;
     struct policy_block *digests; /* sorted by key; `versions` is the version of the stored file */
     unsigned digest_count;
     struct policy_date *dates; /* sorted by version */
@@ -86,6 +88,8 @@ void policy_catalog_load(struct registry *r, const struct repo *repo, bool dates
 struct policy_view *policy_view_load(struct meta_reader *r, const struct repo *repo, const char *package,
                                      enum policy_scope scope);
 bool policy_has_cooldown(struct registry *r, const struct repo *repo, const char *package);
+/* The remote that has quarantined the package in this proxy (remote_number). 0: there is no quarantine. */
+uint32_t policy_quarantine_remote(struct registry *r, const struct repo *proxy, const char *package);
 void policy_view_release(struct policy_view *v); /* NULL is fine */
 uint64_t policy_view_stamp(const struct policy_view *v);
 bool policy_view_is_current(const struct policy_view *v); /* Nothing that it was read from has changed. */

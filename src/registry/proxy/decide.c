@@ -52,8 +52,7 @@ void outcome_accept_denial(struct outcome *o, const char *name, const char *memb
                          "'%.100s' not found; '%.40s' could not be checked: %s", name, member, denial.text);
 }
 
-/* A time in the future means that the clock was set back, and proves nothing. */
-static bool is_within(int64_t since_ms, int64_t period_ms, int64_t now_ms)
+bool time_is_within(int64_t since_ms, int64_t period_ms, int64_t now_ms)
 {
     return since_ms > 0 && since_ms <= now_ms && now_ms - since_ms < period_ms;
 }
@@ -62,11 +61,12 @@ enum plan proxy_plan(const struct path_record *record, const struct path_rules *
 {
     int64_t fresh_ms = record->is_stale && rules->ttl_ms > STALE_PAUSE_MS ? STALE_PAUSE_MS : rules->ttl_ms;
 
-    if (record->has_copy && (rules->ttl_ms == TTL_FOREVER || is_within(record->checked_ms, fresh_ms, now_ms)))
+    if (record->has_copy &&
+        (rules->ttl_ms == TTL_FOREVER || time_is_within(record->checked_ms, fresh_ms, now_ms)))
         return PLAN_SERVE;
-    if (is_within(record->absent_ms, rules->absence_ttl_ms, now_ms))
+    if (time_is_within(record->absent_ms, rules->absence_ttl_ms, now_ms))
         return record->has_copy && rules->keeps_vanished ? PLAN_SERVE : PLAN_NOT_FOUND;
-    if (record->has_copy && is_within(record->checked_ms, fresh_ms + rules->grace_ms, now_ms))
+    if (record->has_copy && time_is_within(record->checked_ms, fresh_ms + rules->grace_ms, now_ms))
         return PLAN_SERVE_AND_REFRESH;
     return PLAN_ASK;
 }

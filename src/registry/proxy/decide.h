@@ -34,6 +34,9 @@ struct path_rules {
     bool keeps_vanished;    /* a copy is served even after upstream has removed the path */
 };
 
+/* A time in the future means that the clock was set back, and proves nothing. */
+bool time_is_within(int64_t since_ms, int64_t period_ms, int64_t now_ms);
+
 enum plan { PLAN_SERVE, PLAN_SERVE_AND_REFRESH, PLAN_NOT_FOUND, PLAN_ASK };
 enum plan proxy_plan(const struct path_record *record, const struct path_rules *rules, int64_t now_ms);
 

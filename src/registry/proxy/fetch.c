@@ -22,6 +22,7 @@
 #include "src/registry/proxy/flying.h"
 #include "src/registry/proxy/lifetime.h"
 #include "src/registry/proxy/links.h"
+#include "src/registry/proxy/quarantine.h"
 #include "src/registry/proxy/remote_health.h"
 #include "src/registry/proxy/suspicion.h"
 
@@ -639,7 +640,7 @@ static void conditions_add(struct flight *f, const char **headers, unsigned *n)
 
     if (!f->record.has_copy ||
         upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.file.path, &row) ||
-        strcmp(row.remote, f->remote_url) != 0)
+        strcmp(row.remote, f->remote_url) != 0 || quarantine_may_be_unread(f, &row))
         return;
     if (row.url && strcmp(conceal_url(f, row.url), row.url) != 0)
         return; /* The copy is from before the upgrade, and still has the token. */
@@ -714,7 +715,6 @@ void flight_next(struct flight *f)
     const char *headers[6] = { NULL };
     unsigned n = 0;
     struct why why = { "" };
-    enum err e;
 
     flight_enter(f, FLIGHT_FETCH);
     if (!repo || f->worker->registry->closing) {
@@ -725,7 +725,7 @@ void flight_next(struct flight *f)
         flight_end_without_remotes(f);
         return;
     }
-    while (f->remote < rules->remote_count && !url_at_remote(f))
+    while (f->remote < rules->remote_count && (!url_at_remote(f) || quarantine_skips_remote(f, repo)))
         f->remote++;
     if (f->remote >= rules->remote_count || (f->facts.url && f->remote != index_remote(f, rules))) {
         flight_none(f);
@@ -762,8 +762,8 @@ void flight_next(struct flight *f)
         .arg = f,
     };
     ask_enter(f, ASK_HEAD);
-    e = upstream_judge(f->worker->registry, f->repo.id,
-                       url_is_web(f->request.path) ? f->request.path : remote->url, &why);
+    enum err e = upstream_judge(f->worker->registry, f->repo.id,
+                                url_is_web(f->request.path) ? f->request.path : remote->url, &why);
     if (!e)
         e = upstream_submit(f->worker->upstream, &f->request, &why);
     if (e) {

@@ -14,6 +14,7 @@
 #include "src/registry/index/served.h"
 #include "src/registry/index/targets.h"
 #include "src/registry/proxy/flying.h"
+#include "src/registry/proxy/quarantine.h"
 
 /* How often the last check of an unchanged document is stored. */
 #define REFRESH_MS (24ll * 3600 * 1000)
@@ -338,10 +339,7 @@ void flight_land(struct flight *f)
         (void)served_entry_attach(&f->facts, args);
         (void)source_package_attach(&f->facts, args);
     }
-    if (f->validation.quarantine != QUARANTINE_UNTOLD)
-        json_object_set_new(args, "quarantine",
-                            json_pack("{s:s, s:b}", "package", f->document.package, "on",
-                                      f->validation.quarantine == QUARANTINE_ON));
+    quarantine_attach(f, args);
     land_prepare(f, "artifact.cache", args);
     /* If upstream tells when the document changed, its names moved no later. */
     int64_t checked_ms = clock_earlier(f->record.checked_ms, f->released_ms);

@@ -18,6 +18,7 @@
 
 enum {
     RECHECK_PAUSE_MS = 5000,
+    WATCH_PAUSE_MS = 60'000, /* Without it, a TTL of 0 would cost an upstream request for each download. */
     /* One is not enough: an ETag can change once, and two nodes can fetch the same change together. */
     RESENDS_AS_PROOF = 2,
 };
@@ -27,6 +28,7 @@ struct note {
     struct path_record record; /* without has_copy and absence, which only rows can tell */
     int64_t doubted_ms;        /* what upstream said until then no longer saves asking it again */
     int64_t rechecked_ms;      /* monotonic; when index_recheck last doubted this index */
+    int64_t watched_ms;        /* when a download last had this index refreshed */
     int64_t unlisted_ms;       /* monotonic; when the index was found to lack this file */
     uint64_t index_stamp;      /* the generation of the index at that time */
     uint64_t delay_ms;         /* of upstream's last response, if that was late */
@@ -268,6 +270,25 @@ bool path_may_exist(struct worker *w, const struct repo *proxy, const char *path
     const struct path_rules rules = path_rules_of(proxy);
 
     return path_plan(w, proxy, path, false, &rules) != PLAN_NOT_FOUND;
+}
+
+bool index_watch_take_turn(struct worker *w, const struct repo *proxy, const char *path, bool has_copy)
+{
+    int64_t ttl_ms = proxy->settings->index_ttl_ms, now_ms = clock_wall_ms();
+    int64_t period_ms = ttl_ms > WATCH_PAUSE_MS ? ttl_ms : WATCH_PAUSE_MS;
+    struct note note = note_get(proxy->id, path);
+
+    if (time_is_within(note.record.checked_ms, period_ms, now_ms) ||
+        time_is_within(note.record.absent_ms, period_ms, now_ms) ||
+        time_is_within(note.watched_ms, period_ms, now_ms))
+        return false;
+    const struct path_record record = path_record_read(w, proxy, path, has_copy);
+    if (time_is_within(has_copy ? record.checked_ms : record.absent_ms, period_ms, now_ms))
+        return false;
+    note = edit_begin(proxy->id, path);
+    note.watched_ms = now_ms;
+    edit_end(proxy->id, path, &note);
+    return true;
 }
 
 enum answer path_settle(const struct repo *proxy, const char *path, const struct path_record *record,

@@ -18,6 +18,7 @@
 #include "src/registry/index/source.h"
 #include "src/registry/policy/name_search.h"
 #include "src/registry/proxy/flying.h"
+#include "src/registry/proxy/quarantine.h"
 #include "src/registry/proxy/serve.h"
 
 /* --- noting results --- */
@@ -267,6 +268,7 @@ static void serve_begin(struct serve *s, const struct repo *repo)
 {
     members_explain(s->req, repo, &s->members, known_package(s));
     facts_init(s, repo);
+    quarantine_watch(s->req, repo, &s->members, &s->want);
     serve_run(s);
 }
 

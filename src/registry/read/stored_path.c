@@ -8,6 +8,7 @@
 #include "src/registry/policy/policy_view.h"
 #include "src/registry/proxy/path_record.h"
 #include "src/registry/proxy/planner.h"
+#include "src/registry/proxy/quarantine.h"
 #include "src/registry/proxy/unstored.h"
 #include "src/registry/recorded_owner.h"
 
@@ -59,6 +60,8 @@ static void members_choose(struct path_search *s, const struct artifact_row *row
     for (unsigned i = 0; i < group->member_count; i++)
         if (answers_for(s, group->members[i].id, row))
             s->members.list[s->members.count++] = group->members[i];
+    if (s->registry)
+        quarantine_drop_mirrors(s->registry, offers_repo(s->offers, s->reader), row->name, &s->members);
 }
 
 /* A file without a record of its own, such as a signature or the jar of a served POM, belongs to the proxy

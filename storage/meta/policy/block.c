@@ -27,14 +27,25 @@ enum { RANGE_MOST = 4000, REASON_MOST = 500, EXEMPT_MOST = 100 };
 /* --- reading --- */
 
 #define FEED "feed:"
-#define QUARANTINE FEED "QUARANTINE-" /* and "REPO_ID-PACKAGE" */
+#define QUARANTINE FEED "QUARANTINE-" /* and "REPO_ID-REMOTE-PACKAGE" */
+
+static bool is_quarantine(const struct block *b)
+{
+    return b->by && strncmp(b->by, QUARANTINE, strlen(QUARANTINE)) == 0;
+}
+
+uint32_t block_quarantine_remote(const struct block *b)
+{
+    const char *dash = is_quarantine(b) ? strchr(b->by + strlen(QUARANTINE), '-') : NULL;
+
+    return dash ? (uint32_t)strtoul(dash + 1, NULL, 16) : 0;
+}
 
 bool block_exempts(const struct block *b, int64_t repo_id)
 {
     char id[32];
 
-    if (b->by && strncmp(b->by, QUARANTINE, strlen(QUARANTINE)) == 0 &&
-        strtoll(b->by + strlen(QUARANTINE), NULL, 10) != repo_id)
+    if (is_quarantine(b) && strtoll(b->by + strlen(QUARANTINE), NULL, 10) != repo_id)
         return true;
     snprintf(id, sizeof id, ",%lld,", (long long)repo_id);
     return strstr(b->exempt, id) != NULL;
@@ -552,9 +563,16 @@ void quarantine_follow(struct txn *t, int64_t repo_id, const json_t *quarantine)
     const char *name = sql_text(t, a, "SELECT name FROM repository WHERE id = ?", repo_id);
     const struct block_subject subject = { type_family(a, type), package_key(a, type, package), package, "*",
                                            NULL };
-    const char *source = arena_printf(a, QUARANTINE "%lld-%s", (long long)repo_id, subject.key);
+    const char *prefix = arena_printf(a, QUARANTINE "%lld-", (long long)repo_id);
+    const char *source =
+        arena_printf(a, "%s%08x-%s", prefix, (unsigned)arg_int(quarantine, "remote", 0), subject.key);
     const char *reason = arena_printf(a, "QUARANTINED by the upstream of '%.100s' as possible malware", name);
 
+    /* The proxy asks another remote only if it no longer has the one that reported the quarantine. */
+    check(sql_run(t,
+                  "UPDATE block SET created_by = ?1 WHERE kind = ?2 AND key = ?3 AND created_by <> ?1 "
+                  "AND instr(created_by, ?4) = 1",
+                  source, subject.kind, subject.key, prefix) == OK);
     blocks_replace(t, source, reason, &subject, is_on ? 1 : 0, &changes);
     if (changes.added || changes.removed)
         audit_append(t, &(struct audit_entry){ .actor = source,

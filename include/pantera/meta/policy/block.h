@@ -16,7 +16,8 @@
  * colon.
  *          A source changes only its own blocks.
  *          An upstream's quarantine is a feed's block that applies only to its proxy. artifact.cache adds or
- *          removes it, if it has `quarantine`: {package, on}.
+ *          removes it, if it has `quarantine`: {package, on, remote}. `remote` is a number that stands for
+ *          the remote whose index says so.
  * Parts:   block.add also blocks the other names of its subject (block_part.h), and so does block.change with
  *          `widen`.
  * Lookups: by kind and key, which is the order of the table, so they cost the same with any number of
@@ -43,6 +44,8 @@ bool block_exempts(const struct block *b, int64_t repo_id);
 /* Feeds describe public registries. Attackers publish the names of companies' internal packages there, so a
  * feed's block must not apply to a hosted package of the same name. */
 bool block_is_from_feed(const struct block *b);
+/* The `remote` that has reported the quarantine. 0: the block is no quarantine. */
+uint32_t block_quarantine_remote(const struct block *b);
 
 /* Checks that a block of a package has the effect that its text suggests. BAD_REQUEST: releases up to 0.2.0
  * stored any text. */

@@ -129,6 +129,7 @@ struct meta_format {
     const char *token_prefix;
     /* The usual upstream answers 401 for an unknown name if it gets no credentials. */
     bool conceals_names;
+    bool has_quarantines; /* `validate` reads in a package's index whether upstream has quarantined it. */
     /* Clients send their credentials along a redirect to any host, so they are never sent to the bucket. */
     bool avoids_redirects;
     /* True if a descriptor with these bytes is itself the package, so that a block of its version refuses it.
