@@ -59,8 +59,8 @@ static void name_gaps(struct affected *f)
         gap_add(f, "versions", "only other versions were seen: %s", names_text(f, f->gaps.other_versions));
     if (f->gaps.lacks_sources)
         gap_add(f, "names",
-                "the source packages of binaries from before the upgrade to 0.9.0; query those binaries by "
-                "their own names");
+                "the source packages of some binaries from before the upgrade to 0.9.0, which are no longer "
+                "stored or have not been read yet; query those binaries by their own names");
     if (json_object_size(f->gaps.odd_versions))
         gap_add(
             f, "odd_versions",

@@ -30,7 +30,6 @@
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/policy/range.h"
 #include "pantera/meta/repositories/image_type.h"
-#include "pantera/meta/upgrade.h"
 #include "pantera/registry/offer.h"
 #include "pantera/registry/reach.h"
 #include "pantera/meta/policy/third_party.h"
@@ -281,9 +280,8 @@ static void binaries_search(struct package_search *s)
 
     if (!block_source_kind(f->arena, s->wanted.kind))
         return;
-    int64_t upgraded_ms = meta_upgraded_ms(f->reader);
-    if (upgraded_ms && !f->gaps.lacks_sources)
-        f->gaps.lacks_sources = source_packages_are_missing(f->reader, s->wanted.kind, upgraded_ms);
+    f->gaps.lacks_sources = f->gaps.lacks_sources || source_packages_are_pending(f->reader) ||
+                            source_packages_are_missing(f->reader, s->wanted.kind);
     binaries_each(f->reader, s->wanted.kind, s->wanted.key, on_binary, s);
 }
 

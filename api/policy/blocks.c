@@ -185,9 +185,42 @@ static void unknown_image_warn(struct http_request *req, const struct block *b, 
 {
     bool names_tag = type_has_images(b->kind) && strcmp(b->versions, "*") != 0 && !strchr(b->versions, ':');
 
-    if (names_tag && !parts.count)
+    if (names_tag && !parts.count && !block_present_images(worker_of(req)->reader, &req->arena, b).count)
         reply_warn(req, "no repository has stored that tag, so its image is unknown and can still be pulled "
                         "by digest; if you know the digest, block it too");
+}
+
+static bool has_image(struct block_parts parts, const char *digest)
+{
+    for (unsigned i = 0; i < parts.count; i++)
+        if (strcmp(parts.list[i].key, digest) == 0)
+            return true;
+    return false;
+}
+
+/* Someone who repeats a block may also mean the tag's new image. */
+static void moved_tag_warn(struct http_request *req, const struct block *b, struct block_parts parts)
+{
+    const struct block_parts present = block_present_images(worker_of(req)->reader, &req->arena, b);
+    json_t *tags = json_in(&req->arena, json_array());
+
+    for (unsigned i = 0; i < present.count; i++) {
+        const struct block_subject *image = &present.list[i];
+        if (has_image(parts, image->key) || json_has_text(tags, image->versions))
+            continue;
+        json_array_append_new(tags, json_string(image->versions));
+        reply_warn(req,
+                   "the tag '%s' has moved since it was blocked, and its new image can be pulled under other "
+                   "names; to block that too, run `pantera block add sha256:%s`",
+                   image->versions, image->key);
+    }
+}
+
+static void pending_sources_warn(struct http_request *req, const char *format)
+{
+    if (block_source_kind(&req->arena, format) && source_packages_are_pending(worker_of(req)->reader))
+        reply_warn(req, "the source packages of the binaries from before the upgrade have not all been read "
+                        "yet; the block covers each of those binaries as soon as it has been read");
 }
 
 /* Adds how many versions in the caller's repositories a block of a package matches, and why it does not
@@ -402,9 +435,12 @@ static bool effect_check(struct http_request *req, const json_t *args)
     req->call->preview = json_in(&req->arena, json_pack("{s:s, s:s, s:s, s:I}", "format", s.kind, "package",
                                                         s.package, "versions", s.versions, "matches",
                                                         (json_int_t)json_object_size(m.versions)));
-    const struct block_parts parts = block_parts_find(worker_of(req)->reader, &req->arena, &b);
+    const struct block_parts parts =
+        block_parts_if_added(worker_of(req)->reader, &req->arena, &b, b.created_ms);
     parts_describe(req, &b, parts, req->call->preview);
     unknown_image_warn(req, &b, parts);
+    moved_tag_warn(req, &b, parts);
+    pending_sources_warn(req, b.kind);
     return true;
 }
 
@@ -468,6 +504,8 @@ void blocks_put(struct http_request *req)
     json_object_set_new(changes, "id", json_integer(id));
     if (!exempt_expand(req, changes, shown))
         return;
+    if (json_flag_at(changes, "widen") && json_string_at(shown, "format"))
+        pending_sources_warn(req, json_string_at(shown, "format"));
     advise_block_exempt(req, json_object_get(changes, "exempt"));
     if (expiry_convert(req, changes))
         api_propose(req, "block.change", json_copy(changes), api_done_204);

@@ -228,7 +228,8 @@ int cli_block_widen(struct cli *cli, int argc, char **argv)
     if (cli->json || json_object_get(block, "images") || json_object_get(block, "binaries"))
         understood(cli, block);
     else
-        puts("Nothing changed, because this block names neither a stored tag nor a source package.");
+        puts("Nothing changed, because this block names neither a source package nor a tag whose image at "
+             "that time is known.");
     return code;
 }
 

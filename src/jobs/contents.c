@@ -7,6 +7,8 @@
  *   3. For each one: file_open_next -> on_file_open -> file_read (pool) -> on_file_read -> file_end.
  *   4. results_store stores the results, in batches.
  *
+ * A proxy's packages are read only if nothing else has told their source package.
+ *
  * A manifest that does not look like an image can have *doubtful layers*. It counts as an image if one of
  * them is an archive or is missing, so layer_open_next checks each of them before file_end. */
 #include <string.h>
@@ -18,11 +20,14 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
 #include "pantera/base/work.h"
+#include "pantera/format.h"
 #include "pantera/format/inventory.h"
 #include "pantera/jobs.h"
 #include "pantera/meta/artifacts/manifest.h"
+#include "pantera/meta/artifacts/source_package.h"
 #include "pantera/meta/contents/holder.h"
 #include "pantera/meta/contents/queue.h"
+#include "pantera/meta/policy/block_part.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/registry.h"
 #include "pantera/registry/stage.h"
@@ -135,6 +140,8 @@ static void inventory_batch(const struct file_inventory *v)
                                                         [INVENTORY_SBOM] = CONTENT_SBOM,
                                                         [INVENTORY_IMAGE] = CONTENT_IMAGE };
 
+    if (v->kind == INVENTORY_PACKAGE && type_is_proxy(current.files[current.done].type))
+        json_array_clear(v->items);
     for (size_t at = 0; at < json_array_size(v->items);) {
         json_t *items = json_array();
         size_t rows = 0;
@@ -144,12 +151,12 @@ static void inventory_batch(const struct file_inventory *v)
     }
     /* A proxy fetches layers after their manifest, so that is read a second time. */
     bool retry = current.layers.is_any_uncached && !current.files[current.done].was_read;
-    batch_add(json_pack("{s:s, s:O, s:O, s:O, s:b, s:s, s:I, s:s, s:s*, s:s*, s:b}", "kind", kinds[v->kind],
-                        "links", v->links, "platforms", v->platforms, "blobs", v->blobs, "attachment",
-                        manifest_is(v, MANIFEST_ATTACHMENT), "families",
+    batch_add(json_pack("{s:s, s:O, s:O, s:O, s:b, s:s, s:I, s:s, s:s*, s:s*, s:s*, s:b}", "kind",
+                        kinds[v->kind], "links", v->links, "platforms", v->platforms, "blobs", v->blobs,
+                        "attachment", manifest_is(v, MANIFEST_ATTACHMENT), "families",
                         contents_families(v->arena, v->items), "dropped", (json_int_t)v->dropped, "tool",
-                        v->tool, "problem", unscannable_reason(v), "manifest_kind", v->manifest_kind, "retry",
-                        retry),
+                        v->tool, "problem", unscannable_reason(v), "manifest_kind", v->manifest_kind,
+                        "source", v->source, "retry", retry),
               1 + json_array_size(v->links) + json_object_size(v->blobs));
 }
 
@@ -271,6 +278,12 @@ static void on_file_open(enum err e, const struct why *why, int fd, int64_t size
                        &current.worker->loop, file_read, on_file_read);
 }
 
+static bool lacks_source(struct arena *a, const struct content_file *file)
+{
+    return block_source_kind(a, file->type) && format_has_contents(type_family(a, file->type), file->path) &&
+           file_lacks_source(current.worker->reader, a, file->repo_id, file->path);
+}
+
 static void file_open_next(void)
 {
     for (; current.done < current.count; current.done++) {
@@ -286,7 +299,8 @@ static void file_open_next(void)
                                                      .repo = file->repo,
                                                      .path = file->path,
                                                      .content_type = is_stored ? stat.content_type : NULL };
-        registry_fd(current.worker, repo, source, (int64_t)FILE_MAX, on_file_open, NULL);
+        int64_t limit = lacks_source(current.arena, file) ? INT64_MAX : (int64_t)FILE_MAX; /* for blocks */
+        registry_fd(current.worker, repo, source, limit, on_file_open, NULL);
         return;
     }
     results_store(current.run);
@@ -328,7 +342,7 @@ static unsigned files_choose(int64_t *cursor, json_t *wanted)
     unsigned count = contents_after(current.worker->reader, &a, *cursor, ROWS_AT_ONCE, files);
     for (unsigned i = 0; i < count; i++) {
         *cursor = files[i].id;
-        if (inventory_wanted(&a, files[i].type, files[i].path))
+        if (inventory_wanted(&a, files[i].type, files[i].path) || lacks_source(&a, &files[i]))
             json_array_append_new(wanted, file_json(&files[i]));
     }
     arena_release(&a);

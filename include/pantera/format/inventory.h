@@ -52,6 +52,7 @@ struct file_inventory {
     unsigned dropped;   /* packages of an SBOM without a readable package URL */
     const char *tool;   /* that wrote the SBOM, as in "syft 1.38.0"; or "" */
     const char *frozen; /* of a scan: one of SCAN_FROZEN_*, or "" */
+    const char *source; /* of a binary: its source package (meta/artifacts/source_package.h); or NULL */
 };
 /* Runs in the sandbox. UNAVAILABLE: another try can succeed. */
 MUST_USE enum err file_inventory_read(struct file_inventory *v, struct why *why);

@@ -30,17 +30,27 @@ static void dependencies_read(struct package_contents *c, char *words)
 
 static void from_pkginfo(struct package_contents *c, char *text, const char *key)
 {
+    const char *origin = NULL, *name = NULL, *version = NULL;
+
     for (char *line; (line = contents_line(&text));) {
         char *separator = strstr(line, " = ");
         if (!separator)
             continue;
         *separator = '\0';
         char *value = separator + strlen(" = ");
-        if (strcmp(line, key) == 0)
+        if (strcmp(line, "origin") == 0 && *value)
+            origin = value;
+        else if (strcmp(line, "pkgname") == 0)
+            name = value;
+        else if (strcmp(line, "pkgver") == 0)
+            version = value;
+        else if (strcmp(line, key) == 0)
             dependencies_read(c, value);
         else
             contents_fact(c, strcmp(line, "pkgdesc") == 0 ? "summary" : line, value);
     }
+    if (name && version)
+        c->source = arena_printf(&c->arena, "%s %s", origin ? origin : name, version);
 }
 
 /* People copy the vendor from a package URL, as in "apk:alpine/xz". */

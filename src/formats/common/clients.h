@@ -86,6 +86,8 @@ struct package_contents {
     bool readme_is_rst;   /* reStructuredText; otherwise it counts as Markdown */
     json_t *facts;        /* summary, keywords, license and links */
     json_t *element;      /* the texts in an XML element, by name */
+    int fd;               /* the package's file */
+    const char *source;   /* its source package (meta/artifacts/source_package.h), or NULL */
 };
 /* contents_facts.c: keeps a field of a manifest if its name stands for the summary, the licence or a link.
  * The first value of each counts. `value` can be a text, a list, or an object with the text in it. */

@@ -227,7 +227,7 @@ static void facts_move(struct package_contents *c, json_t *result)
 static json_t *contents_read(const char *format, const char *path, int fd, json_t *declared,
                              bool wants_parents)
 {
-    struct package_contents c = { .declared = declared, .wants_parents = wants_parents };
+    struct package_contents c = { .declared = declared, .wants_parents = wants_parents, .fd = fd };
     json_t *result = json_object();
     bool has_manifest = false;
 
@@ -247,6 +247,8 @@ static json_t *contents_read(const char *format, const char *path, int fd, json_
     }
     if (has_manifest)
         json_object_set_new(result, "dependencies", dependencies_list(&c, format));
+    if (c.source && declared)
+        json_object_set_new(result, "source", json_string(c.source));
     facts_move(&c, result);
     struct strbuf readme = charset_decode_text(&c.arena, c.readme.text.data, c.readme.text.length);
     if (readme.length)
@@ -261,11 +263,12 @@ static json_t *contents_read(const char *format, const char *path, int fd, json_
 
 /* --- in the sandbox --- */
 
-json_t *contents_declared(struct arena *a, const char *format, const char *path, int fd)
+json_t *contents_declared(struct file_inventory *v)
 {
-    json_t *declared = json_in(a, json_array());
-    const json_t *contents = json_in(a, contents_read(format, path, fd, declared, false));
+    json_t *declared = json_in(v->arena, json_array());
+    const json_t *contents = json_in(v->arena, contents_read(v->format, v->path, v->fd, declared, false));
 
+    v->source = json_string_at(contents, "source");
     return json_object_get(contents, "dependencies") ? declared : NULL;
 }
 
@@ -303,7 +306,7 @@ static enum err opening_run(void *call, struct why *why)
 static void opening_results(struct parcel *p, void *call, enum err e)
 {
     static const char *const members[] = { "readme",   "readme_type", "dependencies", "summary",
-                                           "keywords", "license",     "links" };
+                                           "keywords", "license",     "links",        "source" };
     struct opening *o = call;
     size_t known = 0;
 

@@ -6,6 +6,7 @@
 
 #include "pantera/http.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/deb/deb.h"
 
 const struct notation deb_notation = {
     .name_example = "curl=7.88.1-10",
@@ -23,6 +24,7 @@ const struct notation deb_notation = {
 /* Debian Policy, section 7.1: one field with commas. The first line of Description is the summary. */
 static void from_control(struct package_contents *c, char *text, const char *key)
 {
+    c->source = deb_control_source(&c->arena, text);
     for (char *line; (line = contents_line(&text));) {
         contents_fact_line(c, line);
         line += strncasecmp(line, "Pre-", 4) == 0 ? 4 : 0;
@@ -57,7 +59,7 @@ const struct format_clients deb_clients = {
     .name_seldom = "_[0-9]",
     .suffixes = { ".deb", ".udeb", ".dsc" },
     .index_path = "dists/{suite}/InRelease",
-    .contents = { { "*.deb", "control.tar*", "control", from_control, .key = "Depends:" } },
+    .contents = { { "*deb", "control.tar*", "control", from_control, .key = "Depends:" } },
     .purl = "deb",
     .pull = "apt-get update{if_named}\napt-get install {name}={version}",
     .upstream_command = "apt-get indextargets --no-release-info --format '$(REPO_URI)'",

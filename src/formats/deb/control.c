@@ -181,6 +181,13 @@ void deb_entry(struct upload *u, const char *kind, const char *text)
 
 /* --- binary packages --- */
 
+const char *deb_control_source(struct arena *a, const char *control)
+{
+    const char *package = field(a, control, "Package"), *version = field(a, control, "Version");
+
+    return package && version ? deb_source_package(a, field(a, control, "Source"), package, version) : NULL;
+}
+
 static enum err binary_describe(struct upload *u, const char *control, struct why *why)
 {
     struct arena *a = &u->arena;
@@ -192,7 +199,7 @@ static enum err binary_describe(struct upload *u, const char *control, struct wh
                     architecture ? architecture : "");
     upload_name(u, arena_printf(a, "%s_%s.deb", deb_file_stem(u), architecture),
                 "application/vnd.debian.binary-package");
-    u->source = deb_source_package(a, field(a, control, "Source"), u->package, u->release.version);
+    u->source = deb_control_source(a, control);
     hex_encode(u->digests->md5, 16, md5);
     hex_encode(u->digests->sha256, 32, sha256);
     deb_entry(u, architecture,

@@ -112,6 +112,8 @@ const char *deb_strip_provides(struct arena *a, const char *text, size_t size,
 /* The source package (meta/artifacts/source_package.h) of a binary with that field Source, which may be
  * NULL. */
 const char *deb_source_package(struct arena *a, const char *field, const char *package, const char *version);
+/* control.c: the same for a binary with that control file. NULL: it lacks a name or a version. */
+const char *deb_control_source(struct arena *a, const char *control);
 
 /* download.c: answers a GET of a package's file through a proxy or a group. */
 void deb_download(struct http_request *req, const struct repo *repo, const char *path);

@@ -6,7 +6,7 @@
 
 #include "pantera/http.h"
 #include "src/formats/common/clients.h"
-#include "src/formats/rpm/header.h"
+#include "src/formats/rpm/rpm.h"
 
 /* As in the output of `rpm -q` and in file names, in the order in which they are removed. */
 static const char *const spare_endings[] = { ".rpm",     ".noarch",  ".src",     ".x86_64",
@@ -48,6 +48,8 @@ static void from_header(struct package_contents *c, char *text, const char *key)
     struct rpm_headers headers;
     size_t need;
 
+    if (c->declared) /* The text can lack the end of a large header. */
+        c->source = rpm_file_source(&c->arena, c->fd);
     if (rpm_headers_read(c->manifest.text.data, c->manifest.text.length, &headers, &need,
                          &(struct why){ "" }))
         return;

@@ -97,6 +97,13 @@ static enum err entry_write(struct upload *u, const char *folder, const struct r
     return e;
 }
 
+static const char *full_version(struct arena *a, const struct rpm_package *p)
+{
+    const char *epoch = p->epoch ? arena_printf(a, "%llu:", (unsigned long long)p->epoch) : "";
+
+    return arena_printf(a, "%s%s-%s", epoch, p->version, p->release);
+}
+
 static enum err describe(struct upload *u, struct rpm_package *p, struct why *why)
 {
     struct arena *a = &u->arena;
@@ -106,10 +113,8 @@ static enum err describe(struct upload *u, struct rpm_package *p, struct why *wh
 
     if (e || (e = folder_of(u, &folder, why)))
         return e;
-    const char *version = arena_printf(a, "%s-%s", p->version, p->release);
-    const char *file = arena_printf(a, "%s-%s.%s.rpm", p->name, version, p->architecture);
-    if (p->epoch)
-        version = arena_printf(a, "%llu:%s", (unsigned long long)p->epoch, version);
+    const char *version = full_version(a, p);
+    const char *file = arena_printf(a, "%s-%s-%s.%s.rpm", p->name, p->version, p->release, p->architecture);
     hex_encode(u->digests->sha256, 32, sha256);
     p->path = arena_printf(a, "%s/%s/%s", p->name, version, file);
     p->sha256 = sha256;
@@ -136,23 +141,40 @@ static bool is_cut_off(const struct rpm_headers *h, int64_t file_size)
     return rpm_number(&size, 0) > (uint64_t)file_size - h->begin;
 }
 
-static enum err package_inspect(struct upload *u, int fd, struct why *why)
+/* Initializes `head`, into which the headers point. */
+static enum err headers_load(int fd, struct buf *head, struct rpm_headers *ret, struct why *why)
 {
-    struct rpm_package p = { 0 };
-    struct buf head;
     size_t need = 0;
     bool complete;
     enum err e;
 
-    buf_init(&head, HEADERS_MOST);
+    buf_init(head, HEADERS_MOST);
     do {
-        e = look_until(fd, need, &head, why);
-        complete = head.length >= need;
+        e = look_until(fd, need, head, why);
+        complete = head->length >= need;
         if (!e)
-            e = rpm_headers_read(head.data, head.length, &p.headers, &need, why);
+            e = rpm_headers_read(head->data, head->length, ret, &need, why);
     } while (e == ERR_AGAIN && complete);
-    if (e == ERR_AGAIN)
-        e = fail(why, ERR_BAD_REQUEST, "invalid rpm package: its headers are incomplete");
+    return e == ERR_AGAIN ? fail(why, ERR_BAD_REQUEST, "invalid rpm package: its headers are incomplete") : e;
+}
+
+const char *rpm_file_source(struct arena *a, int fd)
+{
+    struct rpm_package p = { 0 };
+    struct buf head;
+    struct why ignored;
+    bool is_valid = headers_load(fd, &head, &p.headers, &ignored) == OK && identify(a, &p, &ignored) == OK;
+
+    buf_free(&head);
+    return is_valid ? rpm_source_package(a, p.source_rpm, p.name, full_version(a, &p)) : NULL;
+}
+
+static enum err package_inspect(struct upload *u, int fd, struct why *why)
+{
+    struct rpm_package p = { 0 };
+    struct buf head;
+    enum err e = headers_load(fd, &head, &p.headers, why);
+
     if (!e && is_cut_off(&p.headers, u->file_size))
         e = fail(why, ERR_BAD_REQUEST, "the package is truncated: it is shorter than its header declares");
     if (!e)

@@ -52,6 +52,7 @@ bool rpm_entry_next(struct arena *a, const char *index, const char **at,
 /* The source package (meta/artifacts/source_package.h) of a binary. `source_rpm` is a file's name, or "". */
 const char *rpm_source_package(struct arena *a, const char *source_rpm, const char *name,
                                const char *version);
+const char *rpm_file_source(struct arena *a, int fd); /* inspect.c: the same for a file; NULL: unreadable */
 /* The URL of a `location` with these attributes xml:base and href; NULL: the file is beside repodata. */
 const char *rpm_url_elsewhere(struct arena *a, const char *base, const char *href);
 

@@ -28,7 +28,9 @@ bool store_has_blobs(struct txn *t, const char *store);
 #define NOT_A_PART "substr(created_by, 1, 5) IS NOT '" BLOCK_PART "'"
 /* block_part.c. block_parts_update gives the parts the reason, dates and exemptions of their block. */
 struct block;
-void block_parts_add(struct txn *t, const struct block *b);
+struct block_parts;
+int64_t block_date_if_added(struct txn *t, const struct block *b, struct block_parts parts);
+void block_parts_add(struct txn *t, const struct block *b, struct block_parts parts);
 void block_parts_update(struct txn *t, const struct block *b);
 void block_parts_delete(struct txn *t, const struct block *b);
 int64_t block_parts_count(struct txn *t, int64_t block_id);
@@ -38,6 +40,8 @@ const char *block_part_exempt(struct meta_reader *r, struct arena *a, const stru
 void quarantine_follow(struct txn *t, int64_t repo_id, const json_t *quarantine);
 /* source_package.c: the argument `built_from`, or NULL. */
 void source_package_put(struct txn *t, int64_t repo_id, const json_t *built_from);
+/* The same for the version of a stored file. `source` may be NULL. */
+void file_source_put(struct txn *t, int64_t repo_id, const char *path, const char *source);
 /* block.c: afterwards `source` has exactly one block for each of the subjects. Adds to *changes. */
 struct block_subject;
 struct block_changes {

@@ -6,8 +6,10 @@
 #include <string.h>
 
 #include "pantera/base/limits.h"
+#include "pantera/meta/contents/queue.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/meta/upgrade.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
@@ -69,30 +71,84 @@ bool source_package_is_known(struct meta_reader *r, int64_t repo_id, const char 
                       repo_id, key, version);
 }
 
-bool source_packages_are_missing(struct meta_reader *r, const char *family, int64_t upgraded_ms)
+struct stored_binary {
+    const char *type, *package, *version; /* NULL: there is no such file, or it belongs to no version */
+};
+
+static struct stored_binary binary_at(struct meta_reader *r, struct arena *a, int64_t repo_id,
+                                      const char *path)
 {
-    return sql_exists(
-        r,
-        "SELECT 1 FROM downloaded_version d WHERE family = ?1 AND NOT EXISTS (SELECT 1 "
-        "FROM source_package WHERE repo_id = d.repo_id AND key = d.key AND version = d.version) "
-        "AND (first_ms < ?2 OR ?2 > (SELECT created_ms FROM artifact "
-        "WHERE repo_id = d.repo_id AND path = d.path))",
-        family, upgraded_ms);
+    enum { TYPE, PACKAGE, VERSION };
+    struct stored_binary binary = { 0 };
+    struct sql *q = sql_query(r,
+                              "SELECT r.type, a.name, a.version FROM artifact a "
+                              "CROSS JOIN repository r ON r.id = a.repo_id "
+                              "WHERE a.repo_id = ? AND a.path = ? AND a.name NOT NULL AND a.version NOT NULL",
+                              repo_id, path);
+
+    if (sql_row(q))
+        binary =
+            (struct stored_binary){ sql_str(q, TYPE, a), sql_str(q, PACKAGE, a), sql_str(q, VERSION, a) };
+    sql_end(q);
+    return binary;
+}
+
+bool file_lacks_source(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path)
+{
+    const struct stored_binary b = binary_at(r, a, repo_id, path);
+
+    return !b.type || !source_package_is_known(r, repo_id, package_key(a, b.type, b.package), b.version);
+}
+
+bool source_packages_are_pending(struct meta_reader *r)
+{
+    enum { SCHEMA_WITH_SOURCES = 89 };
+
+    return meta_reader_schema(r) < SCHEMA_WITH_SOURCES ||
+           sql_exists(r, "SELECT 1 FROM rewrite WHERE name GLOB 'source packages*' UNION ALL "
+                         "SELECT 1 FROM content_file f CROSS JOIN repository r ON r.id = f.repo_id "
+                         "WHERE f.due_ms < 0 AND f.kind = '" CONTENT_PACKAGE "'");
+}
+
+bool source_packages_are_missing(struct meta_reader *r, const char *family)
+{
+    int64_t upgraded_ms = meta_upgraded_ms(r);
+
+    return upgraded_ms &&
+           sql_exists(r,
+                      "SELECT 1 FROM downloaded_version d WHERE family = ? AND first_ms < ? AND NOT EXISTS ("
+                      "SELECT 1 FROM source_package WHERE repo_id = d.repo_id AND key = d.key "
+                      "AND version = d.version)",
+                      family, upgraded_ms);
+}
+
+static void row_put(struct txn *t, int64_t repo_id, struct stored_binary b, const char *source)
+{
+    const char *space = source ? strchr(source, ' ') : NULL;
+    struct arena *a = txn_arena(t);
+
+    if (!b.type || !b.package || !b.version || !space || strlen(source) > LIMIT_PATH)
+        return;
+    const char *name = arena_strndup(a, source, (size_t)(space - source));
+    check(sql_run(t, "INSERT OR IGNORE INTO source_package VALUES (?, ?, ?, ?, ?, ?)", repo_id,
+                  package_key(a, b.type, b.package), b.version, type_family(a, b.type),
+                  package_key(a, b.type, name), space + 1) == OK);
 }
 
 void source_package_put(struct txn *t, int64_t repo_id, const json_t *built_from)
 {
-    const char *package = arg_text(built_from, "package"), *version = arg_text(built_from, "version");
-    const char *source = arg_text(built_from, "source"), *space = source ? strchr(source, ' ') : NULL;
-    struct arena *a = txn_arena(t);
+    if (!built_from)
+        return;
+    const struct stored_binary binary = {
+        .type = sql_text(t, txn_arena(t), "SELECT type FROM repository WHERE id = ?", repo_id),
+        .package = arg_text(built_from, "package"),
+        .version = arg_text(built_from, "version"),
+    };
+    row_put(t, repo_id, binary, arg_text(built_from, "source"));
+}
 
-    if (!package || !version || !space || strlen(source) > LIMIT_PATH)
-        return;
-    const char *type = sql_text(t, a, "SELECT type FROM repository WHERE id = ?", repo_id);
-    if (!type)
-        return;
-    const char *name = arena_strndup(a, source, (size_t)(space - source));
-    check(sql_run(t, "INSERT OR IGNORE INTO source_package VALUES (?, ?, ?, ?, ?, ?)", repo_id,
-                  package_key(a, type, package), version, type_family(a, type), package_key(a, type, name),
-                  space + 1) == OK);
+void file_source_put(struct txn *t, int64_t repo_id, const char *path, const char *source)
+{
+    if (source)
+        row_put(t, repo_id, binary_at(txn_reader(t), txn_arena(t), repo_id, path), source);
 }

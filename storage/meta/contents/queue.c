@@ -3,7 +3,7 @@
  *
  * The life of a row in content_file:
  * 1. path_queue adds it: for a file that the cursor has passed, a file that a manifest links to, or a
- *    manifest that a proxy has cached.
+ *    manifest that a proxy has cached. Migration 89 adds rows with negative ids.
  * 2. The leader reads the files of contents_due, and file_put stores what it has found.
  * 3. When the file is replaced or deleted, contents_changed forgets the row, or keeps it for a deleted image
  *    (sweep.c).
@@ -88,13 +88,13 @@ const char *contents_source(struct meta_reader *r, struct arena *a, const struct
     return path ? path : file->path;
 }
 
-/* An upgrade queues all manifests again, which can take hours. Those with known contents count as read. */
+/* An upgrade queues files again, which can take hours. Those with known contents count as read. */
 enum contents_state contents_state_of(struct meta_reader *r, int64_t repo_id, const char *path)
 {
     struct sql *q = sql_query(r,
-                              "SELECT due_ms IS NULL OR (due_ms < 0 AND families NOT NULL) FROM content_file "
-                              "WHERE repo_id = ? AND path = ?",
-                              repo_id, path);
+                              "SELECT due_ms IS NULL OR (due_ms < 0 AND (families NOT NULL OR kind = ?)) "
+                              "FROM content_file WHERE repo_id = ? AND path = ?",
+                              CONTENT_PACKAGE, repo_id, path);
     enum contents_state state = CONTENTS_NOT_QUEUED;
 
     if (sql_row(q))
@@ -335,6 +335,7 @@ static void file_put(struct txn *t, const json_t *file)
     if (!arg_text(file, "kind"))
         return;
     manifest_kind_set(t, repo_id, path, arg_text(file, "manifest_kind"));
+    file_source_put(t, repo_id, path, arg_text(file, "source"));
     if (json_flag_at(file, "attachment"))
         attachment_mark(t, repo_id, path, true);
     int64_t due_ms = json_is_true(json_object_get(file, "retry")) ? txn_now(t) + pause_ms : 0;

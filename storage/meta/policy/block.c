@@ -424,20 +424,20 @@ enum err op_block_add(struct txn *t, const json_t *args, json_t **ret_result, st
     bool replaces = id != 0;
     if (!replaces)
         id = counter_next(t, "block");
+    const struct block b = {
+        .id = id, .kind = s.kind, .key = s.key, .package = s.package, .versions = s.versions, .exempt = exempt
+    };
+    const struct block_parts parts = block_parts_if_added(txn_reader(t), txn_arena(t), &b, txn_now(t));
+    int64_t created_ms = block_date_if_added(t, &b, parts);
     check(!sql_do(
         t,
         "INSERT INTO block (" COLUMNS ") VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE "
         "SET package = ?4, reason = ?6, exempt = ?7, until_ms = ?8, created_ms = ?9, created_by = ?10",
-        "issssssiis", id, s.kind, s.key, s.package, s.versions, reason, exempt, until, txn_now(t),
+        "issssssiis", id, s.kind, s.key, s.package, s.versions, reason, exempt, until, created_ms,
         arg_text(args, "by")));
     if ((e = block_campaigns_add(t, id, &s, labels_wanted(t, args, id), why)))
         return e;
-    block_parts_add(t, &(struct block){ .id = id,
-                                        .kind = s.kind,
-                                        .key = s.key,
-                                        .package = s.package,
-                                        .versions = s.versions,
-                                        .exempt = exempt });
+    block_parts_add(t, &b, parts);
     audit_note_package(t, s.kind, s.package, s.versions);
     *ret_result = json_pack("{s:I, s:b}", "id", (json_int_t)id, "replaced", replaces);
     return OK;
@@ -497,7 +497,7 @@ enum err op_block_change(struct txn *t, const json_t *args, json_t **ret_result,
                   "ssii", reason, exempt, until, id));
     block_date_renew(t, &b);
     if (json_flag_at(args, "widen"))
-        block_parts_add(t, &b);
+        block_parts_add(t, &b, block_parts_widened(txn_reader(t), txn_arena(t), &b));
     else if (is_of_user(&b))
         block_parts_update(t, &b);
     return json_is_array(campaigns) ? campaigns_replace(t, &b, campaigns, why) : OK;

@@ -10,12 +10,15 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/meta/artifacts/source_package.h"
+#include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/policy/range.h"
 #include "pantera/meta/policy/third_party.h"
 #include "pantera/meta/repositories/image_type.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
+
+#define NOW INT64_MAX /* as a time that is later than every change of a tag */
 
 static const char *creator_of_parts(struct arena *a, const struct block *b)
 {
@@ -51,23 +54,80 @@ struct block_parts block_parts_of(struct meta_reader *r, struct arena *a, const 
 
 /* --- images --- */
 
-/* Adds the image that the tag names in one repository. A platform that another image has too stays out,
- * because a fixed image often reuses the platforms that were fine. A tag that has moved since `blocked_ms`
- * may name the fix, so it adds nothing. 0: the block is made now. */
-static void image_parts_find(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *image,
-                             const char *tag, int64_t blocked_ms, struct block_parts *ret)
+struct image_search {
+    struct meta_reader *reader;
+    struct arena *arena;
+    int64_t at_ms;
+    int64_t after_ms;           /* Tags that were stored by then are left out. */
+    struct block_parts settled; /* Their tags get no further image, because that may be the fix. */
+    struct block_parts found;
+};
+
+/* A proxy keeps an earlier image of a tag for outages, and with a cooldown a history (target_history.h). It
+ * knows when the tag left an image, but not when it got there, so the image must have been cached by then. */
+static const char *formerly_cached_image(const struct image_search *s, int64_t repo_id, const char *image,
+                                         const char *path)
+{
+    return sql_text(s->reader, s->arena,
+                    "SELECT digest FROM (SELECT substr(t.value ->> 'version', -64) digest, "
+                    "t.value ->> 'noted_ms' left_ms, t.key position FROM upstream u, "
+                    "json_each(u.former_targets) name, json_each(name.value) t "
+                    "WHERE u.repo_id = ?1 AND u.path = ?2 "
+                    "UNION ALL SELECT lower(hex(b.sha256)), a.modified_ms, 0 FROM artifact a "
+                    "CROSS JOIN blob b ON b.id = a.blob_id WHERE a.repo_id = ?1 AND a.path = '" EARLIER_COPIES
+                    "' || ?2) "
+                    "WHERE left_ms > ?4 AND EXISTS (SELECT 1 FROM artifact WHERE repo_id = ?1 "
+                    "AND path = ?3 || '/_manifests/sha256/' || digest AND created_ms <= ?4) "
+                    "ORDER BY left_ms, position DESC LIMIT 1",
+                    repo_id, path, image, s->at_ms);
+}
+
+/* The hex digest of the image that a tag of one repository named at s->at_ms, or NULL if nothing tells. */
+static const char *tagged_image(const struct image_search *s, int64_t repo_id, const char *image,
+                                const char *tag)
+{
+    const char *path = arena_printf(s->arena, "%s/_tags/%s", image, tag);
+    const char *digest =
+        sql_text(s->reader, s->arena,
+                 "SELECT lower(hex(b.sha256)) FROM artifact a CROSS JOIN blob b ON b.id = a.blob_id "
+                 "WHERE a.repo_id = ? AND a.path = ? AND a.modified_ms <= ? AND a.created_ms > ?",
+                 repo_id, path, s->at_ms, s->after_ms);
+
+    if (digest || s->at_ms == NOW)
+        return digest;
+    digest = sql_text(s->reader, s->arena,
+                      "SELECT substr(old_digest, -64) FROM tag_change INDEXED BY tag_change_by_tag "
+                      "WHERE repo_id = ? AND package = ? AND tag = ? AND time_ms > ? ORDER BY id LIMIT 1",
+                      repo_id, image, tag, s->at_ms);
+    return digest ? digest : formerly_cached_image(s, repo_id, image, path);
+}
+
+static bool tag_had_other_image(const struct image_search *s, const char *tag, const char *digest)
+{
+    bool had_image = false;
+
+    for (unsigned i = 0; i < s->settled.count; i++) {
+        const struct block_subject *part = &s->settled.list[i];
+        if (strcmp(part->versions, tag) != 0)
+            continue;
+        if (strcmp(part->key, digest) == 0)
+            return false;
+        had_image = true;
+    }
+    return had_image;
+}
+
+/* Adds the image of a tag in one repository. A platform that another image has too stays out, because a fixed
+ * image often reuses the platforms that were fine. */
+static void image_parts_find(struct image_search *s, int64_t repo_id, const char *image, const char *tag)
 {
     struct block_subject part = { .kind = BLOCK_DIGEST, .package = image, .versions = tag };
 
-    part.key = sql_text(r, a,
-                        "SELECT lower(hex(b.sha256)) FROM artifact a CROSS JOIN blob b ON b.id = a.blob_id "
-                        "WHERE a.repo_id = ?1 AND a.path = ?2 || '/_tags/' || ?3 "
-                        "AND (?4 = 0 OR a.modified_ms <= ?4)",
-                        repo_id, image, tag, blocked_ms);
-    if (!part.key)
+    part.key = tagged_image(s, repo_id, image, tag);
+    if (!part.key || tag_had_other_image(s, tag, part.key))
         return;
-    part_append(ret, a, part);
-    struct sql *q = sql_query(r,
+    part_append(&s->found, s->arena, part);
+    struct sql *q = sql_query(s->reader,
                               "SELECT substr(part, -64) FROM content_link l WHERE repo_id = ?1 "
                               "AND whole = ?2 || '/_manifests/sha256/' || ?3 AND is_platform "
                               "AND instr(part, '/sha256/') AND NOT EXISTS (SELECT 1 FROM content_link "
@@ -75,40 +135,49 @@ static void image_parts_find(struct meta_reader *r, struct arena *a, int64_t rep
                               "AND whole <> l.whole AND is_platform)",
                               repo_id, image, part.key);
     while (sql_row(q)) {
-        part.key = sql_str(q, 0, a);
-        part_append(ret, a, part);
+        part.key = sql_str(q, 0, s->arena);
+        part_append(&s->found, s->arena, part);
     }
     sql_end(q);
 }
 
 /* Tags have no order, so a range is a list of them. */
-static void tags_parts_find(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *image,
-                            const struct block *b, struct block_parts *ret)
+static void tags_parts_find(struct image_search *s, int64_t repo_id, const char *image, const char *tags)
 {
-    for (char *rest = arena_strdup(a, b->versions); rest;) {
+    for (char *rest = arena_strdup(s->arena, tags); rest;) {
         const char *tag = strsep(&rest, " |");
         if (*tag)
-            image_parts_find(r, a, repo_id, image, tag, b->created_ms, ret);
+            image_parts_find(s, repo_id, image, tag);
     }
 }
 
-static struct block_parts images_find(struct meta_reader *r, struct arena *a, const struct block *b)
+/* Returns s.settled with the images that the block's tags named at s.at_ms. */
+static struct block_parts images_find(struct image_search s, const struct block *b)
 {
+    struct meta_reader *r = s.reader;
+    struct arena *a = s.arena;
     const char *synonym = package_synonym(a, b->kind, b->key);
     struct sql *q = sql_read(r, "SELECT id, type FROM repository");
-    struct block_parts parts = { 0 };
 
+    s.found = s.settled;
     while (sql_row(q)) {
         int64_t repo_id = sql_int(q, 0);
         const char *type = sql_str(q, 1, a);
         if (strcmp(type_family(a, type), b->kind) != 0 || block_exempts(b, repo_id))
             continue;
-        tags_parts_find(r, a, repo_id, b->key, b, &parts);
+        tags_parts_find(&s, repo_id, b->key, b->versions);
         if (synonym && repository_is_third_party(r, repo_id, type))
-            tags_parts_find(r, a, repo_id, synonym, b, &parts);
+            tags_parts_find(&s, repo_id, synonym, b->versions);
     }
     sql_end(q);
-    return parts;
+    return s.found;
+}
+
+struct block_parts block_present_images(struct meta_reader *r, struct arena *a, const struct block *b)
+{
+    if (!type_has_images(b->kind))
+        return (struct block_parts){ 0 };
+    return images_find((struct image_search){ r, a, .at_ms = NOW }, b);
 }
 
 const char *block_part_exempt(struct meta_reader *r, struct arena *a, const struct block *part)
@@ -187,18 +256,45 @@ void blocks_of_binaries(struct meta_reader *r, int64_t repo_id, const char *type
 
 /* --- any block --- */
 
-struct block_parts block_parts_find(struct meta_reader *r, struct arena *a, const struct block *b)
+/* `parts` with those that the block would have got at `at_ms`. */
+static struct block_parts parts_find(struct meta_reader *r, struct arena *a, const struct block *b,
+                                     int64_t at_ms, struct block_parts parts)
 {
-    struct block_parts parts = { 0 };
-
     if (!type_exists(b->kind))
         return parts;
     if (type_has_images(b->kind))
-        return images_find(r, a, b);
+        return images_find((struct image_search){ r, a, .at_ms = at_ms, .settled = parts }, b);
     const char *kind = block_source_kind(a, b->kind);
     if (kind)
         part_append(&parts, a, (struct block_subject){ kind, b->key, b->package, b->versions, NULL });
     return parts;
+}
+
+struct block_parts block_parts_widened(struct meta_reader *r, struct arena *a, const struct block *b)
+{
+    return parts_find(r, a, b, b->created_ms, block_parts_of(r, a, b));
+}
+
+/* The date of the user's block that has the same subject and is in force, or 0. */
+static int64_t repeated_block_date(struct meta_reader *r, const struct block *b, int64_t now_ms)
+{
+    return sql_number(r,
+                      "SELECT created_ms FROM block WHERE kind = ? AND key = ? AND +versions = ? "
+                      "AND NOT instr(ifnull(created_by, ''), ':') AND until_ms > ?",
+                      b->kind, b->key, b->versions, now_ms);
+}
+
+struct block_parts block_parts_if_added(struct meta_reader *r, struct arena *a, const struct block *b,
+                                        int64_t now_ms)
+{
+    int64_t blocked_ms =
+        type_exists(b->kind) && type_has_images(b->kind) ? repeated_block_date(r, b, now_ms) : 0;
+
+    if (!blocked_ms)
+        return parts_find(r, a, b, NOW, (struct block_parts){ 0 });
+    const struct block_parts parts = parts_find(r, a, b, blocked_ms, block_parts_of(r, a, b));
+    return images_find((struct image_search){ r, a, .at_ms = NOW, .after_ms = blocked_ms, .settled = parts },
+                       b);
 }
 
 bool block_is_narrow(struct meta_reader *r, struct arena *a, const struct block *b)
@@ -206,7 +302,7 @@ bool block_is_narrow(struct meta_reader *r, struct arena *a, const struct block 
     bool is_of_user = !b->by || !strchr(b->by, ':');
 
     return is_of_user && b->until_ms > clock_wall_ms() && block_parts_of(r, a, b).count == 0 &&
-           block_parts_find(r, a, b).count > 0;
+           block_parts_widened(r, a, b).count > 0;
 }
 
 json_t *blocks_narrow(struct meta_reader *r, struct arena *a)
@@ -245,6 +341,23 @@ int64_t block_parts_count(struct txn *t, int64_t block_id)
         block_id);
 }
 
+/* A repeated block gets a new date, which overrides what people have allowed since. But if its tag has moved
+ * and left no trace, only the old date shows that the present image is not the blocked one. */
+int64_t block_date_if_added(struct txn *t, const struct block *b, struct block_parts parts)
+{
+    struct meta_reader *r = txn_reader(t);
+    struct arena *a = txn_arena(t);
+
+    if (parts.count || !type_exists(b->kind) || !block_present_images(r, a, b).count)
+        return txn_now(t);
+    int64_t blocked_ms = repeated_block_date(r, b, txn_now(t));
+    bool is_overridden = sql_exists(t,
+                                    "SELECT 1 FROM repository r CROSS JOIN exception e ON e.kind = 'version' "
+                                    "AND e.repo_id = r.id AND e.subject IN (?, ?) WHERE e.created_ms >= ?",
+                                    b->key, package_synonym(a, b->kind, b->key), blocked_ms);
+    return blocked_ms && !is_overridden ? blocked_ms : txn_now(t);
+}
+
 void block_parts_update(struct txn *t, const struct block *b)
 {
     check(
@@ -255,11 +368,9 @@ void block_parts_update(struct txn *t, const struct block *b)
 }
 
 /* The parts that it has stay, because the earlier image of a moved tag is still the bad one. */
-void block_parts_add(struct txn *t, const struct block *b)
+void block_parts_add(struct txn *t, const struct block *b, struct block_parts parts)
 {
-    struct arena *a = txn_arena(t);
-    const struct block_parts parts = block_parts_find(txn_reader(t), a, b);
-    const char *creator = creator_of_parts(a, b);
+    const char *creator = creator_of_parts(txn_arena(t), b);
 
     for (unsigned i = 0; i < parts.count; i++) {
         const struct block_subject *p = &parts.list[i];

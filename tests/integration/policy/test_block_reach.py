@@ -85,6 +85,28 @@ def test_a_block_of_a_tag_covers_the_image_in_a_proxy(bench):
     tag.get(f"a/web/manifests/{digest}", 200)
 
 
+def test_repeating_a_block_spares_the_image_that_its_tag_has_moved_to(bench):
+    name = f"{bench.repository('docker')}/again"
+    bad = push(bench, name, image_group.image("bad at first"), "latest")
+    bench.block(package="docker:again:latest")
+    fixed = push(bench, name, image_group.image("fixed later"), "latest")
+    for query in "?dry_run=true", "", "":
+        body = {"package": "docker:again:latest", "reason": "bad"}
+        block = bench.admin.api("POST", f"/blocks{query}", body).json()
+        assert block["images"] == [bad]
+        assert f"block add {fixed}" in block["warnings"][0]
+    bench.cli("block", "widen", str(bench.blocks[0]))
+    assert pulls(bench, name, bad, "latest", fixed) == [403, 403, 200]
+
+
+def test_repeating_a_block_adds_the_image_of_a_tag_that_was_unknown(bench):
+    name = f"{bench.repository('docker')}/late"
+    bench.block(package="docker:late:1")
+    digest = push(bench, name, image_group.image("pushed late"), "1")
+    assert digest in bench.cli("block", "add", "docker:late:1", "--reason", "bad")
+    assert pulls(bench, name, digest) == [403]
+
+
 def test_a_block_of_an_unknown_tag_says_what_it_misses(bench):
     answer = bench.admin.api("POST", "/blocks?dry_run=true", {"package": "docker:never:1", "reason": "bad"})
     assert "by digest" in answer.json()["warnings"][0]
@@ -158,6 +180,15 @@ def test_affected_finds_the_binaries_of_a_source_package(bench, kind):
     assert found("stored") == sorted([(hosted, "liblzma5"), (hosted, "xzdec"), (proxy, "liblzma5")])
 
 
+@pytest.mark.parametrize("kind", KINDS.values(), ids=str)
+def test_a_copy_of_a_binary_keeps_its_source_package(bench, kind):
+    staging, released = bench.repository(kind.name), bench.repository(kind.name)
+    upload(bench, kind, staging, "libcopy", "1.0", "copied")
+    bench.cli("package", "promote", staging, "libcopy", kind.full_version("1.0"), released)
+    bench.block(format=kind.name, package="copied")
+    wait_until("the block", lambda: kind.download(bench.admin, released, "libcopy", "1.0").status == 403)
+
+
 def test_a_rebuilt_deb_is_blocked_by_the_version_of_its_source(bench):
     repo = bench.repository("deb")
     data = small_deb("libgcc1", "1:12-2+b1", more="Source: gcc-12 (12.2-14)\n")
@@ -190,22 +221,6 @@ def test_a_subpackage_has_the_epoch_of_its_source(bench, versions, expected):
 
 
 # --- blocks from before 0.9.0 ---
-
-
-def test_widening_spares_the_image_that_a_tag_has_moved_to(make_bench):
-    bench = make_bench()
-    name = f"{bench.repository('docker')}/app"
-    push(bench, name, image_group.image("bad"), "latest")
-    fixed = push(bench, name, image_group.image("fixed"), "latest")
-    bench.block(package="docker:app:latest")
-    with stopped_replica(bench.node) as db:
-        db.execute("DELETE FROM block WHERE created_by GLOB 'part:*'")
-        db.execute("UPDATE block SET created_ms = (SELECT max(modified_ms) - 1 FROM artifact "
-                   "WHERE path LIKE '%/latest')")
-    bench.sign_in()
-    assert "block widen" not in bench.cli.start("status", "--json").communicate()[0]
-    bench.cli("block", "widen", str(bench.blocks[0]))
-    assert pulls(bench, name, fixed) == [200]
 
 
 def test_status_lists_the_blocks_that_should_be_widened(make_bench):

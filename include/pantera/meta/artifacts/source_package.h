@@ -2,7 +2,9 @@
 /* The source packages from which the binaries of deb, rpm and apk repositories were built. Distributions name
  * their advisories after them. As one text, a source package is "NAME VERSION".
  * Ops:     artifact.commit, artifact.cache and upstream.seen store a binary's source if they have
- *          `built_from`: {package, version, source}. The row outlives the file, as its downloads do.
+ *          `built_from`: {package, version, source}. For any other binary, such as a copy or one from before
+ *          0.9.0, contents.put stores what the leader has read in the file (meta/contents/queue.h).
+ *          The row outlives the file, as its downloads do.
  * Threads: the reader's. */
 #ifndef PANTERA_META_SOURCE_PACKAGE_H
 #define PANTERA_META_SOURCE_PACKAGE_H
@@ -24,7 +26,10 @@ const char *source_version_for(struct arena *a, const char *range, const char *s
                                const char *binary_version);
 
 bool source_package_is_known(struct meta_reader *r, int64_t repo_id, const char *key, const char *version);
-/* True if a downloaded binary was stored before the upgrade, and its source package is still unknown. */
-bool source_packages_are_missing(struct meta_reader *r, const char *family, int64_t upgraded_ms);
+bool file_lacks_source(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path);
+/* True until the upgrade is finalized, and the leader has read the binaries from before it. */
+bool source_packages_are_pending(struct meta_reader *r);
+/* True if a binary that was downloaded before the upgrade has no source package, as when its file is gone. */
+bool source_packages_are_missing(struct meta_reader *r, const char *family);
 
 #endif

@@ -4,8 +4,8 @@
  * Ops:     contents.queue {files: [{repo_id, path}], cursor, anew?}: `anew` forgets what is known of them.
  *          contents.put {files: [{id, items?: [[family, key, versions, exact]], links?: [[whole, part,
  *            is_platform]], platforms?: {part: name}, kind?, problem?, retry?: bool, attachment?: bool,
- *            families?, dropped?, tool?, manifest_kind?, blobs?: {digest: is_config}}]}: adds the items;
- *            `kind` completes the file. A file that has changed since is skipped.
+ *            families?, dropped?, tool?, manifest_kind?, blobs?: {digest: is_config}, source?}]}: adds the
+ *            items; `kind` completes the file. A file that has changed since is skipped.
  *          scan.add {id?, items} → {id}: begins a scan, or adds to it.
  *          scan.store {id, digest, vulnerabilities: bool, families, dropped, tool, frozen?} → {scanned_ms}
  *          contents.sweep {}: deletes some items of files that are gone.

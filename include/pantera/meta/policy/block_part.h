@@ -20,8 +20,14 @@ struct block_parts {
 
 /* The parts that a block has. */
 struct block_parts block_parts_of(struct meta_reader *r, struct arena *a, const struct block *b);
-/* The parts that it would get if it were added now. */
-struct block_parts block_parts_find(struct meta_reader *r, struct arena *a, const struct block *b);
+/* The same, with those that it would have got on the day of its creation. */
+struct block_parts block_parts_widened(struct meta_reader *r, struct arena *a, const struct block *b);
+/* The parts that it would have if it were added now. If it repeats a block that is in force, each tag keeps
+ * the image that it had then. Only a tag that was not stored then gets its present one. */
+struct block_parts block_parts_if_added(struct meta_reader *r, struct arena *a, const struct block *b,
+                                        int64_t now_ms);
+/* The images that its tags name now, each before its platforms. */
+struct block_parts block_present_images(struct meta_reader *r, struct arena *a, const struct block *b);
 /* True if somebody's block is in force and has no parts, although it would get some. */
 bool block_is_narrow(struct meta_reader *r, struct arena *a, const struct block *b);
 /* The ids of all such blocks, as a JSON array that the arena owns. */

@@ -96,7 +96,7 @@ static const char *requirement_range(struct arena *a, const struct meta_format *
 
 static enum err dependencies_read(struct file_inventory *v, struct why *why)
 {
-    const json_t *declared = contents_declared(v->arena, v->format, v->path, v->fd), *pair;
+    const json_t *declared = contents_declared(v), *pair;
     const char *alias = arena_printf(v->arena, "%s:", v->format); /* FORMAT:NAME@RANGE */
     size_t i;
 
@@ -196,6 +196,7 @@ static void inventory_results(struct parcel *p, void *call, enum err e)
     PARCEL_NUMBER(p, v->dropped);
     parcel_text(p, &v->tool);
     parcel_text(p, &v->frozen);
+    parcel_text_or_null(p, &v->source);
     parcel_json(p, &v->items);
     parcel_json(p, &v->links);
     parcel_json(p, &v->platforms);

@@ -13,7 +13,8 @@ bool inventory_item_add(struct file_inventory *v, const char *format, const char
 enum err sbom_read(struct file_inventory *v, const char *text, struct why *why);
 enum err image_links_read(struct file_inventory *v, const char *text, struct why *why);
 
-/* All dependencies of a package's file, as [[name, versions]]. NULL: the file has no readable manifest. */
-json_t *contents_declared(struct arena *a, const char *format, const char *path, int fd);
+/* All dependencies of a package's file, as [[name, versions]]. NULL: the file has no readable manifest.
+ * Also sets v->source. */
+json_t *contents_declared(struct file_inventory *v);
 
 #endif
