@@ -2,8 +2,11 @@
 """If no index has a file's digest, the file's own metadata must match the requested name and version."""
 
 import base64
+import contextlib
 import gzip
 import hashlib
+import http.client
+import time
 
 import pytest
 
@@ -26,9 +29,10 @@ def without_digests(body, data):
     return body.replace(b'"archive_sha256":""', b'"unknown":""')
 
 
-@pytest.mark.parametrize("is_announced", [False, True])
+@pytest.mark.parametrize("manner", ["plain", "with a checksum", "slow"])
 @pytest.mark.parametrize("kind", [kind for kind in FORMATS if kind.name in LABELLED], ids=str)
-def test_a_file_of_another_version_or_package_is_rejected_and_not_cached(place, kind, relay, is_announced):
+def test_a_file_of_another_version_or_package_is_rejected_and_not_cached(place, kind, relay, manner):
+    """A proxy keeps a small response in memory, but writes a large or slow one to a file."""
     lib = RelayedPackage(place, kind, relay)
 
     def send(data):
@@ -39,8 +43,10 @@ def test_a_file_of_another_version_or_package_is_rejected_and_not_cached(place, 
                 answer.body = without_digests(answer.body, lib.data)
                 return
             answer.body = data
-            if is_announced:
+            if manner == "with a checksum":
                 answer.headers["X-Checksum-Sha256"] = hashlib.sha256(data).hexdigest()
+            if manner == "slow":
+                time.sleep(0.3)
 
         relay.change = change
 
@@ -49,8 +55,9 @@ def test_a_file_of_another_version_or_package_is_rejected_and_not_cached(place, 
         elsewhere = place.filled(kind, [package], [version])
         send(kind.download(place.admin, elsewhere, package, version).body)
         proxy = lib.proxy()
-        got = lib.get(proxy)
-        assert got.status == 502 and f"it contains {reason}".encode() in got.body, got
+        with contextlib.suppress(http.client.IncompleteRead):  # A slow download has begun, and breaks off.
+            got = lib.get(proxy)
+            assert got.status == 502 and f"it contains {reason}".encode() in got.body, got
         send(lib.data)
         assert lib.get(proxy).body == lib.data
 

@@ -52,10 +52,8 @@ static enum err text_find(const struct package_label *label, int fd, struct buf 
 }
 
 /* Returns a new descriptor, or -1. A small response is only in memory, but archives are read from files. */
-static int body_open(const struct document_source *body)
+static int memory_file_of(const struct document_source *body)
 {
-    if (body->in_file)
-        return dup(body->fd);
     int fd = memfd_create("package", MFD_CLOEXEC);
     if (fd >= 0 && write(fd, body->data, body->size) != (ssize_t)body->size) {
         close(fd);
@@ -66,7 +64,7 @@ static int body_open(const struct document_source *body)
 
 static const json_t *label_read(const struct package_label *label, const struct response *r)
 {
-    int fd = body_open(&r->body);
+    int fd = r->body.in_file ? r->body.fd : memory_file_of(&r->body);
     json_t *fields = NULL;
     struct buf text;
 
@@ -76,7 +74,8 @@ static const json_t *label_read(const struct package_label *label, const struct 
     if (text_find(label, fd, &text) == OK && text.length > 0)
         fields = json_in(r->arena, label->read(r->arena, text.data, text.length));
     buf_free(&text);
-    close(fd);
+    if (!r->body.in_file)
+        close(fd);
     return fields;
 }
 
