@@ -14,7 +14,8 @@
 
 enum { FIRST_WITH_AT_SIGNS = 6, FIRST_WITH_SNAPSHOTS = 9 };
 
-static const char *const sections[] = { "dependencies", "devDependencies", "optionalDependencies" };
+static const char *const sections[] = { "dependencies", "devDependencies", "optionalDependencies",
+                                        "configDependencies", "packageManagerDependencies" };
 
 struct pnpm_key {
     const char *name, *version;
@@ -57,6 +58,16 @@ static enum err package_add(struct lock_file *lock, struct pnpm_key key, const j
     return OK;
 }
 
+static const char *version_of(const json_t *dependency)
+{
+    return json_is_string(dependency) ? json_string_value(dependency) : json_get_text(dependency, "version");
+}
+
+static bool is_link(const char *version)
+{
+    return strncmp(version, "link:", strlen("link:")) == 0;
+}
+
 /* For a project or a package. Adds the links to workspaces, and requires the entries of the other
  * dependencies, except for aliases. */
 static void dependencies_read(struct lock_file *lock, const json_t *owner)
@@ -66,22 +77,28 @@ static void dependencies_read(struct lock_file *lock, const json_t *owner)
 
     for (size_t i = 0; i < sizeof sections / sizeof *sections; i++) {
         json_object_foreach (json_object_get(owner, sections[i]), name, value) {
-            const char *version =
-                json_is_string(value) ? json_string_value(value) : json_get_text(value, "version");
-            if (strncmp(version, "link:", strlen("link:")) == 0)
+            const char *version = version_of(value);
+            if (is_link(version))
                 lock_add(lock, (struct lock_entry){ LOCK_LOCAL, "npm", name, "" });
-            else if (version[strspn(version, "0123456789")] == '.' || !*version)
+            else if (version[strspn(version, "0123456789")] == '.')
                 lock_require(lock, name);
         }
     }
 }
 
-/* pnpm writes "{}" for a project without dependencies, and leaves empty sections out. */
-static bool project_is_whole(const json_t *project)
+/* pnpm writes "{}" for a project without dependencies, and only links need no entry in `packages`. */
+static bool project_is_whole(const json_t *project, bool has_packages)
 {
-    for (size_t i = 0; i < sizeof sections / sizeof *sections; i++)
+    const json_t *value;
+    const char *name;
+
+    for (size_t i = 0; i < sizeof sections / sizeof *sections; i++) {
         if (json_is_string(json_object_get(project, sections[i])))
             return false;
+        json_object_foreach (json_object_get(project, sections[i]), name, value)
+            if (!has_packages && !is_link(version_of(value)))
+                return false;
+    }
     return json_is_object(project);
 }
 
@@ -96,10 +113,12 @@ static enum err document_read(struct lock_file *lock, const json_t *document, st
         return fail(why, ERR_BAD_REQUEST, "it has no lockfileVersion");
     if (file_version >= FIRST_WITH_SNAPSHOTS && json_object_size(importers) == 0)
         return fail(why, ERR_BAD_REQUEST, "it has no 'importers'");
+    if (!project_is_whole(document, packages != NULL))
+        return fail(why, ERR_BAD_REQUEST, "it ends before 'packages'");
     dependencies_read(lock, document);
     json_object_foreach (importers, key, value) {
-        if (!project_is_whole(value))
-            return fail(why, ERR_BAD_REQUEST, "it ends within the project '%.100s'", key);
+        if (!project_is_whole(value, packages != NULL))
+            return fail(why, ERR_BAD_REQUEST, "it ends before 'packages'");
         dependencies_read(lock, value);
     }
     if (file_version >= FIRST_WITH_SNAPSHOTS && json_object_size(packages) > 0 &&

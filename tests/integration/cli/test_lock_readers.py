@@ -224,6 +224,7 @@ def test_a_damaged_file_is_an_error(bench, name, text, versions, others):
         (PNPM_9, "importers"),
         (PNPM_9, "      own:"),
         (PNPM_9.replace("{specifier: 'workspace:*',", "\n        specifier: ^1\n"), " version: 'link"),
+        (PNPM_9.replace("version: 2.0.0}", "version: other@2.0.0}"), "packages"),
         (PNPM_6, "packages"),
         (YARN_4, "  linkType"),
         (UV, "[[package]]"),
