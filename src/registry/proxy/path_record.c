@@ -279,9 +279,10 @@ bool index_watch_take_turn(struct worker *w, const struct repo *proxy, const cha
     struct note note = note_get(proxy->id, path);
 
     if (time_is_within(note.record.checked_ms, period_ms, now_ms) ||
-        time_is_within(note.record.absent_ms, period_ms, now_ms) ||
-        time_is_within(note.watched_ms, period_ms, now_ms))
+        time_is_within(note.record.absent_ms, period_ms, now_ms))
         return false;
+    if (time_is_within(note.watched_ms, period_ms, now_ms))
+        return flight_is_running(proxy->id, path);
     const struct path_record record = path_record_read(w, proxy, path, has_copy);
     if (time_is_within(has_copy ? record.checked_ms : record.absent_ms, period_ms, now_ms))
         return false;

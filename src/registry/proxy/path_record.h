@@ -48,7 +48,8 @@ bool path_doubt_if_listed(struct worker *w, struct arena *a, const struct repo *
                           const struct document *d, const char *path);
 /* Doubts an index for a request that began at that time, at most once in some seconds. False: not now. */
 bool index_recheck(int64_t repo_id, const char *path, int64_t request_ms);
-/* True if a download should have this index refreshed now: once in its lifetime, however that ends. */
+/* True if a download should open this index now: once in its lifetime, however that ends, and while that
+ * fetch lasts. */
 bool index_watch_take_turn(struct worker *w, const struct repo *proxy, const char *path, bool has_copy);
 
 #endif

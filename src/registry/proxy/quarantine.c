@@ -4,38 +4,15 @@
 
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/upstream.h"
-#include "pantera/meta/repositories/settings.h"
 #include "pantera/meta/upgrade.h"
-#include "src/registry/index/source.h"
+#include "src/registry/policy/policy_view.h"
 #include "src/registry/proxy/flying.h"
 
-static bool has_quarantines(const struct repo *repo)
+bool repo_has_quarantines(const struct repo *repo)
 {
     const struct meta_format *format = type_rules(repo->type);
 
     return format && format->has_quarantines;
-}
-
-/* --- downloads --- */
-
-void quarantine_watch(struct http_request *req, const struct repo *repo, const struct members *members,
-                      const struct file_want *want)
-{
-    struct worker *w = worker_of(req);
-
-    if (!want->index || req->explanation || !has_quarantines(repo))
-        return;
-    for (const struct group_member *m = members->list; m < members->list + members->count; m++) {
-        const struct repo *proxy = m->proxy ? member_repo(w->registry, m) : NULL;
-        if (!proxy || proxy->settings->offline || m->standing == STANDING_STAND_IN)
-            continue;
-        /* A proxy that has neither has not supplied the package, so its upstream need not learn the name. */
-        bool has_index = member_has_file(w->registry, m, want->index->path);
-        if (!has_index && !member_has_file(w->registry, m, want->path))
-            continue;
-        if (index_watch_take_turn(w, proxy, want->index->path, has_index))
-            refresh_begin(w, proxy, want->index, auth_caller_id(req));
-    }
 }
 
 /* --- groups --- */
@@ -49,27 +26,26 @@ static bool member_has_quarantine(struct registry *r, const struct group_member 
 
 /* Attackers publish the names of private packages, so a public upstream's quarantine says nothing about the
  * package that a private proxy has under that name. */
+bool quarantine_excludes(struct registry *r, const struct repo *repo, const char *package,
+                         const struct members *members, const struct group_member *m)
+{
+    if (!package || !m->proxy || members->count < 2 || !repo_has_quarantines(repo))
+        return false;
+    for (const struct group_member *other = members->list; other < members->list + members->count; other++)
+        if (other != m && (other->is_private || !m->is_private) && member_has_quarantine(r, other, package))
+            return !member_has_quarantine(r, m, package);
+    return false;
+}
+
+/* A member with a quarantine is always kept, so the rest of the list is judged the same after each move. */
 void quarantine_drop_mirrors(struct registry *r, const struct repo *repo, const char *package,
                              struct members *members)
 {
-    bool drops_public = false, drops_private = false;
-    unsigned proxy_count = 0, kept = 0;
+    unsigned kept = 0;
 
     for (unsigned i = 0; i < members->count; i++)
-        proxy_count += members->list[i].proxy;
-    if (!package || proxy_count < 2 || !has_quarantines(repo))
-        return;
-    for (unsigned i = 0; i < members->count; i++)
-        if (member_has_quarantine(r, &members->list[i], package)) {
-            drops_public = true;
-            drops_private |= members->list[i].is_private;
-        }
-    for (unsigned i = 0; i < members->count; i++) {
-        const struct group_member *m = &members->list[i];
-        bool is_mirror = m->proxy && (m->is_private ? drops_private : drops_public);
-        if (!is_mirror || member_has_quarantine(r, m, package))
-            members->list[kept++] = *m;
-    }
+        if (!quarantine_excludes(r, repo, package, members, &members->list[i]))
+            members->list[kept++] = members->list[i];
     members->count = kept;
 }
 
@@ -83,7 +59,7 @@ static uint32_t remote_number(const char *url)
 
 static bool may_report_quarantine(const struct flight *f, const struct repo *proxy)
 {
-    return proxy && f->order.document && f->document.package && has_quarantines(proxy);
+    return proxy && f->order.document && f->document.package && repo_has_quarantines(proxy);
 }
 
 bool quarantine_skips_remote(struct flight *f, const struct repo *proxy)

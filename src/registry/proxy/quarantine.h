@@ -2,6 +2,7 @@
 /* Follows an upstream's quarantine of a package, in formats with `has_quarantines`.
  * Not here: the format reads the quarantine in the package's index (validate.c), and artifact.cache makes it
  *           a block of that proxy (pantera/meta/policy/block.h).
+ *           serve_quarantine.c has the steps of a download.
  * Threads:  a worker's loop. */
 #ifndef REGISTRY_QUARANTINE_H
 #define REGISTRY_QUARANTINE_H
@@ -11,12 +12,12 @@
 struct flight;
 struct upstream_row;
 
-/* For a download: refreshes the members' expired indexes in the background, because a build with a lock file
- * never requests them. */
-void quarantine_watch(struct http_request *req, const struct repo *repo, const struct members *members,
-                      const struct file_want *want);
-/* If a proxy among the members has the package in quarantine, this removes the proxies that don't, because
- * they would supply the same files. `package` may be NULL. */
+bool repo_has_quarantines(const struct repo *repo);
+
+/* True if `m` is a *mirror*: another proxy among the members has the package in quarantine, and this one
+ * would supply the same files. `package` may be NULL. */
+bool quarantine_excludes(struct registry *r, const struct repo *repo, const char *package,
+                         const struct members *members, const struct group_member *m);
 void quarantine_drop_mirrors(struct registry *r, const struct repo *repo, const char *package,
                              struct members *members);
 

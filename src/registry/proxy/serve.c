@@ -18,7 +18,6 @@
 #include "src/registry/index/source.h"
 #include "src/registry/policy/name_search.h"
 #include "src/registry/proxy/flying.h"
-#include "src/registry/proxy/quarantine.h"
 #include "src/registry/proxy/serve.h"
 
 /* --- noting results --- */
@@ -193,6 +192,7 @@ void serve_resume(struct serve *s)
     waiting_end(s);
     s->is_answered = false;
     facts_forget_views(&s->facts);
+    serve_rule_out_mirrors(s);
     serve_run(s);
 }
 
@@ -268,8 +268,8 @@ static void serve_begin(struct serve *s, const struct repo *repo)
 {
     members_explain(s->req, repo, &s->members, known_package(s));
     facts_init(s, repo);
-    quarantine_watch(s->req, repo, &s->members, &s->want);
-    serve_run(s);
+    if (!serve_watch_quarantines(s, repo))
+        serve_run(s);
 }
 
 static void on_name_searched(const struct members *members, void *question)

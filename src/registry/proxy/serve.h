@@ -182,8 +182,14 @@ void serve_record_owner(struct serve *s);                          /* when the r
 bool serve_wants_build(const struct serve *s, const struct repo *proxy);
 enum progress evidence_find(struct serve *s);
 
+/* --- serve_quarantine.c --- */
+bool serve_watch_quarantines(struct serve *s, const struct repo *repo); /* True: serve_resume goes on. */
+void serve_rule_out_mirrors(struct serve *s); /* After a wait, which may have brought a quarantine. */
+
 /* --- serve_patience.c --- */
 void serve_patience_begin(struct serve *s, const struct repo *proxy); /* before its upstream is asked */
+/* Calls serve_resume if the present question to that proxy's upstream takes too long. */
+void serve_resume_unless_answered(struct serve *s, const struct repo *proxy);
 void serve_patience_stop(struct serve *s);
 void serve_patience_end(struct serve *s); /* with the request */
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Limits how long a download waits for a silent upstream while another member can stand in. */
+/* Limits how long a download waits for a silent upstream if it can do without. */
 #include <stdlib.h>
 
 #include "pantera/reply/explain.h"
@@ -33,7 +33,7 @@ static void on_patience_over(uv_timer_t *timer)
     serve_resume(s);
 }
 
-void serve_patience_begin(struct serve *s, const struct repo *proxy)
+static void patience_start(struct serve *s, const struct repo *proxy, uv_timer_cb on_over)
 {
     const struct repo_rules *rules = &repo_entry_of(proxy)->rules;
     bool is_silent = rules->remote_count && remote_is_silent(proxy->id, rules->remotes[0].url);
@@ -43,7 +43,22 @@ void serve_patience_begin(struct serve *s, const struct repo *proxy)
         check(s->patience && uv_timer_init(&s->worker->loop.uv, s->patience) == 0);
         s->patience->data = s;
     }
-    check(uv_timer_start(s->patience, on_patience_over, is_silent ? LOOK_UP_MS : SILENCE_MS, 0) == 0);
+    check(uv_timer_start(s->patience, on_over, is_silent ? LOOK_UP_MS : SILENCE_MS, 0) == 0);
+}
+
+void serve_patience_begin(struct serve *s, const struct repo *proxy)
+{
+    patience_start(s, proxy, on_patience_over);
+}
+
+static void on_unanswered(uv_timer_t *timer)
+{
+    serve_resume(timer->data);
+}
+
+void serve_resume_unless_answered(struct serve *s, const struct repo *proxy)
+{
+    patience_start(s, proxy, on_unanswered);
 }
 
 static void on_patience_closed(uv_handle_t *timer)

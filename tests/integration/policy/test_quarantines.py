@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """An upstream's quarantine reaches builds that use a lock file, and no mirror bypasses or lifts it."""
+import threading
+import time
+
 import pytest
 
 from fake_clock import Clock
@@ -23,6 +26,13 @@ def wait_for_status(bench, repo, status):
     wait_until(f"the status {status}", lambda: download_status(bench, repo) == status)
 
 
+def holds_at_once(condition):
+    """A download waits two seconds for the page, which an overloaded machine can exceed."""
+    began = time.monotonic()
+    assert condition() or time.monotonic() - began >= 2
+    wait_until("the result", condition)
+
+
 def test_downloads_alone_follow_a_quarantine(make_bench, tmp_path):
     clock = Clock(tmp_path)
     bench = make_bench(env=clock.env)
@@ -44,7 +54,7 @@ def test_downloads_alone_follow_a_quarantine(make_bench, tmp_path):
 
     offer_project(bench, "pypi", "quarantined")
     skip_to(2)
-    wait_for_status(bench, proxy, 403)
+    holds_at_once(lambda: download_status(bench, proxy) == 403)
     offer_project(bench, "pypi")
     skip_to(4)
     wait_for_status(bench, proxy, 200)
@@ -58,6 +68,37 @@ def test_downloads_alone_follow_a_quarantine(make_bench, tmp_path):
     bench.up.every = bench.up.status(503)
     skip_to(8)
     wait_until("the fifth check", lambda: checks_after_downloads() > 4)
+
+
+def test_a_lock_check_and_a_hanging_upstream(make_bench, tmp_path):
+    clock = Clock(tmp_path)
+    bench = make_bench(env=clock.env)
+    proxy = bench.repository("pypi-proxy", remotes=[{"url": f"{bench.up.url}/pypi"}])
+    offer_project(bench, "pypi")
+    cache_wheel(bench, proxy)
+
+    offer_project(bench, "pypi", "quarantined")
+    wait_until("the end of all fetches", lambda: figure_of(bench.admin, "pantera_proxy_flights") == 0)
+    clock.set("+1h")
+    bench.sign_in()
+    entry = {"format": "pypi", "package": "lib", "version": "1.0", "file": WHEEL.rpartition("/")[2]}
+    question = {"repositories": [proxy], "versions": [entry]}
+    holds_at_once(
+        lambda: bench.admin.must("POST", "/locks/check", question)["items"][0]["verdict"] == "rejected")
+
+    clock.set("+2h")
+    bench.sign_in()
+    bench.up.gate = threading.Event()
+    assert download_status(bench, proxy) == 403
+    assert figure_of(bench.admin, "pantera_proxy_flights") == 1
+    bench.up.gate.set()
+
+
+def test_the_download_that_finds_a_quarantine_takes_no_mirror(bench):
+    proxies = [bench.proxy("pypi", f"/{folder}") for folder in ("pypi", "mirror")]
+    offer_project(bench, "pypi", "quarantined")
+    offer_project(bench, "mirror")
+    assert download_status(bench, bench.repository("pypi-group", members=proxies)) in (403, 404)
 
 
 @pytest.mark.parametrize("order", [("pypi", "mirror"), ("mirror", "pypi")], ids="-".join)
