@@ -4,10 +4,10 @@
  *
  *   read the form → look up private names and findings → ask each upstream's API → merge
  *
- * on_offers learns from the upstreams' roots how they offer advisories, and chooses one of two ways:
+ * on_offers learns from the upstreams' roots how they offer advisories, and takes one way or both:
  *
- *   API        api_ask → on_api_answer, for each upstream that has one
- *   metadata   gather_next → on_metadata, for each public package, if no upstream has an API */
+ *   metadata   gather_next → on_metadata, for each public package, if an upstream has them only there
+ *   API        api_ask → on_api_answer, for each upstream that has one */
 #include <stdlib.h>
 #include <string.h>
 
@@ -33,7 +33,7 @@ struct audit { /* the request's memory */
     unsigned proxy_count;
 
     /* For upstreams with an API. */
-    const json_t *apis; /* [{url, proxy}] */
+    const json_t *apis; /* [{url, proxy}], or NULL if there is none */
     size_t api_at;      /* counts down, because the answer of the first ends the audit */
 
     /* For an upstream without an API. */
@@ -86,6 +86,16 @@ struct gather_task {
 };
 
 static void gather_later(struct http_request *req);
+static void audit_forward(struct http_request *req, struct audit *audit);
+
+/* An upstream with an API has only abridged advisories in its metadata, which Composer's audit rejects. */
+static bool is_abridged(struct span advisories)
+{
+    struct span_walk items = span_items(advisories);
+    struct span first;
+
+    return span_next_item(&items, &first) && !span_get(first, "title").at;
+}
 
 static void on_metadata(struct http_request *req, enum err e, const struct why *why, const char *data,
                         size_t size, void *arg)
@@ -101,7 +111,7 @@ static void on_metadata(struct http_request *req, enum err e, const struct why *
         audit->gather_err = e;
     if (e == OK && span_read(data, size, &metadata))
         list = span_get(metadata, "security-advisories");
-    if (list.at)
+    if (list.at && !(audit->apis && is_abridged(list)))
         strbuf_printf(&audit->gathered, "%s\"%s\":%.*s", audit->gathered.length ? "," : "", name,
                       (int)list.size, list.at);
     gather_later(req);
@@ -119,6 +129,11 @@ static void gather_next(struct http_request *req, struct audit *audit)
         return;
     }
     const char *text = arena_printf(&req->arena, "{\"advisories\":{%s}}", audit->gathered.text);
+    if (audit->apis) {
+        audit_merger_add(audit->merger, text, strlen(text));
+        audit_forward(req, audit);
+        return;
+    }
     bool is_covered = repo && registry_has_advisories(req, repo);
     audit_answer(req, is_covered ? OK : audit->gather_err, NULL, text, strlen(text), audit->merger);
 }
@@ -223,12 +238,10 @@ static void on_offers(struct http_request *req, enum err e, const struct why *wh
     audit->apis = json_object_get(offers, "apis");
     if ((e == OK || e == ERR_NOT_FOUND) && why_cause(why) == CAUSE_MEMBER_SILENT)
         audit_merger_add_failure(audit->merger);
-    if (json_array_size(audit->apis) && json_object_get(offers, "metadata"))
-        audit_merger_skip_upstream(audit->merger);
-    if (json_array_size(audit->apis))
-        audit_forward(req, audit);
-    else if (json_object_get(offers, "metadata"))
+    if (json_object_get(offers, "metadata"))
         gather_later(req);
+    else if (audit->apis)
+        audit_forward(req, audit);
     else if (e == OK || e == ERR_NOT_FOUND)
         audit_answer_alone(req, audit->merger);
     else if (audit->has_own)

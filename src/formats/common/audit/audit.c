@@ -90,7 +90,6 @@ struct merger {
     bool is_stale;           /* this server's advisories */
     const char *warning;     /* about their age, or NULL */
     bool is_unchecked;       /* neither they nor upstream's cover the format */
-    bool skips_upstream;     /* audit_merger_skip_upstream */
     const char *warning_key; /* the member of the answer that the client prints, or NULL */
 };
 
@@ -148,13 +147,6 @@ void audit_merger_add(void *merger, const char *data, size_t size)
 void audit_merger_add_failure(void *merger)
 {
     audit_merger_add(merger, "", 0);
-}
-
-void audit_merger_skip_upstream(void *merger)
-{
-    struct merger *m = merger;
-
-    m->skips_upstream = true;
 }
 
 static json_t *upstream_parse(const char *data, size_t size)
@@ -296,16 +288,15 @@ static void merged_reply(struct answer_task *t)
                             cause);
         return;
     }
-    bool has_gap = some_failed || t->merger.skips_upstream;
-    if (t->merger.must_be_complete && (has_gap || t->merger.is_unchecked || t->merger.is_stale)) {
+    if (t->merger.must_be_complete && (some_failed || t->merger.is_unchecked || t->merger.is_stale)) {
         const char *own_gap = t->merger.is_stale ? AUDIT_STALE : AUDIT_UNCHECKED;
         reply_fail_text(t->task.req, ERR_UPSTREAM, "the audit is incomplete: %s",
-                        has_gap ? AUDIT_INCOMPLETE : own_gap);
+                        some_failed ? AUDIT_INCOMPLETE : own_gap);
         return;
     }
     if (t->merger.is_unchecked)
         warning_add(t, AUDIT_UNCHECKED);
-    if (t->merger.skips_upstream || (some_failed && json_array_size(t->merger.others)))
+    if (some_failed && json_array_size(t->merger.others))
         warning_add(t, AUDIT_INCOMPLETE);
     else if (some_failed)
         warning_add(t, "the upstream did not respond; only this server's advisories are shown");

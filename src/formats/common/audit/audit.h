@@ -30,9 +30,6 @@ void audit_merger_warn_in(void *merger, const char *key);
 void audit_merger_add(void *merger, const char *data, size_t size);
 /* An upstream has failed. The audit then fails if it finds nothing, unless a source covers the format. */
 void audit_merger_add_failure(void *merger);
-/* An upstream offers advisories in a form that the audit cannot use. That only gives a warning, because an
- * error would stop every build for good. */
-void audit_merger_skip_upstream(void *merger);
 /* Replies with upstream's answer and ours. After an error, it replies with ours alone, or fails if no
  * source covers the format. */
 document_cb audit_answer;

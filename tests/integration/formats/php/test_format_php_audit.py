@@ -81,7 +81,7 @@ def test_a_group_asks_the_api_of_each_upstream(bench):
 
 
 @pytest.mark.parametrize("first, second, is_partial", [
-    ("api", "metadata", True), ("api", "refusing", True),
+    ("api", "metadata", False), ("api", "refusing", True),
     ("api", "api", False), ("metadata", "metadata", False), ("api", "plain", False),
     ("api", "missing", False), ("metadata", "missing", False)])
 def test_an_audit_says_that_it_has_left_out_an_upstream(bench, first, second, is_partial):
@@ -103,6 +103,21 @@ def test_an_audit_says_that_it_has_left_out_an_upstream(bench, first, second, is
     warning = answer.json().get("warning", "")
     assert ("some upstreams did not respond" in warning) == is_partial
     assert ("this API ends soon" in warning) == (first == "api")
+
+
+def test_an_audit_joins_an_api_and_the_advisories_in_metadata(bench):
+    full = {"other/lib": ADVISORY | {"advisoryId": "B-1"}, NAME: ADVISORY}
+    abridged = {"advisoryId": "A-1", "affectedVersions": "<2"}
+    bench.offer("a/api", {"advisories": {NAME: [ADVISORY]}})
+    for folder, api_url, name, listed in (
+            ("a", "/a/api", NAME, abridged), ("b", None, "other/lib", full["other/lib"])):
+        bench.offer(f"{folder}/packages.json", {
+            "metadata-url": f"/{folder}/%package%.json",
+            "security-advisories": {"metadata": True, "api-url": api_url}})
+        bench.offer(f"{folder}/{name}.json", {
+            "packages": {name: [entry(bench, "1.0.0") | {"name": name}]}, "security-advisories": [listed]})
+    group = bench.repository("php-group", members=[bench.proxy("php", "/a"), bench.proxy("php", "/b")])
+    assert audit(bench, group, *full).json() == {"advisories": {name: [full[name]] for name in full}}
 
 
 def test_an_audit_reaches_upstream_without_private_names(bench, api):
