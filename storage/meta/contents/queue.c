@@ -17,6 +17,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/meta/artifacts/manifest.h"
+#include "pantera/meta/policy/block_part.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/repositories/image_type.h"
@@ -361,5 +362,9 @@ enum err op_contents_put(struct txn *t, const json_t *args, json_t **ret_result,
 
     json_array_foreach (json_object_get(args, "files"), i, file)
         file_put(t, file);
+    /* This comes last, because another index of the batch may share a platform. */
+    json_array_foreach (json_object_get(args, "files"), i, file)
+        if (json_array_size(json_object_get(file, "links")))
+            block_platforms_add(t, arg_int(file, "id", 0));
     return OK;
 }

@@ -117,8 +117,14 @@ static bool tag_had_other_image(const struct image_search *s, const char *tag, c
     return had_image;
 }
 
-/* Adds the image of a tag in one repository. A platform that another image has too stays out, because a fixed
- * image often reuses the platforms that were fine. */
+/* Selects the links `l` to the platforms that are blocked with their index. A platform that another index has
+ * too stays out, because a fixed image often reuses the platforms that were fine. */
+#define IS_OWN_PLATFORM                                                                                      \
+    "l.is_platform AND instr(l.part, '/sha256/') AND NOT EXISTS (SELECT 1 FROM content_link "                \
+    "INDEXED BY content_link_by_part WHERE repo_id = l.repo_id AND part = l.part "                           \
+    "AND whole <> l.whole AND is_platform)"
+
+/* Adds the image of a tag in one repository. If its index is unread, block_platforms_add adds the rest. */
 static void image_parts_find(struct image_search *s, int64_t repo_id, const char *image, const char *tag)
 {
     struct block_subject part = { .kind = BLOCK_DIGEST, .package = image, .versions = tag };
@@ -129,10 +135,7 @@ static void image_parts_find(struct image_search *s, int64_t repo_id, const char
     part_append(&s->found, s->arena, part);
     struct sql *q = sql_query(s->reader,
                               "SELECT substr(part, -64) FROM content_link l WHERE repo_id = ?1 "
-                              "AND whole = ?2 || '/_manifests/sha256/' || ?3 AND is_platform "
-                              "AND instr(part, '/sha256/') AND NOT EXISTS (SELECT 1 FROM content_link "
-                              "INDEXED BY content_link_by_part WHERE repo_id = ?1 AND part = l.part "
-                              "AND whole <> l.whole AND is_platform)",
+                              "AND whole = ?2 || '/_manifests/sha256/' || ?3 AND " IS_OWN_PLATFORM,
                               repo_id, image, part.key);
     while (sql_row(q)) {
         part.key = sql_str(q, 0, s->arena);
@@ -384,6 +387,39 @@ void block_parts_add(struct txn *t, const struct block *b, struct block_parts pa
                       counter_next(t, "block"), p->kind, p->key, p->package, p->versions, creator) == OK);
     }
     block_parts_update(t, b);
+}
+
+void block_platforms_add(struct txn *t, int64_t file_id)
+{
+    enum { PLATFORM, INDEX_PART_ID };
+    struct missing {
+        const char *digest;
+        int64_t index_part_id;
+    } *missing = NULL;
+    unsigned count = 0;
+    struct sql *q =
+        sql_query(t,
+                  "SELECT DISTINCT substr(l.part, -64), p.id FROM content_link l CROSS JOIN block p "
+                  "ON p.kind = '" BLOCK_DIGEST "' AND p.key = substr(l.whole, -64) "
+                  "WHERE l.file_id = ? AND +p.created_by GLOB '" BLOCK_PART "*' "
+                  "AND l.whole = p.package || '/_manifests/sha256/' || p.key "
+                  "AND NOT instr(p.exempt, ',' || l.repo_id || ',') AND " IS_OWN_PLATFORM
+                  " AND NOT EXISTS (SELECT 1 FROM block WHERE kind = p.kind "
+                  "AND key = substr(l.part, -64) AND +versions = p.versions AND +created_by = p.created_by)",
+                  file_id);
+
+    while (sql_row(q)) {
+        missing = arena_grow(txn_arena(t), missing, count, sizeof *missing);
+        missing[count++] = (struct missing){ sql_str(q, PLATFORM, txn_arena(t)), sql_int(q, INDEX_PART_ID) };
+    }
+    sql_end(q);
+    for (unsigned i = 0; i < count; i++)
+        check(
+            sql_run(t,
+                    "INSERT INTO block (id, kind, key, package, versions, created_by, reason, exempt, "
+                    "until_ms, created_ms) SELECT ?, kind, ?, package, versions, created_by, reason, exempt, "
+                    "until_ms, created_ms FROM block WHERE id = ?",
+                    counter_next(t, "block"), missing[i].digest, missing[i].index_part_id) == OK);
 }
 
 void block_parts_delete(struct txn *t, const struct block *b)

@@ -76,6 +76,31 @@ def test_a_block_of_a_tag_covers_the_platforms_that_only_its_image_has(bench):
     assert pulls(bench, name, "2", fixed.digest, shared.digest) == [200, 200, 200]
 
 
+def test_a_block_gets_the_platforms_of_an_index_that_is_read_later(make_bench):
+    bench = make_bench()
+    name = f"{bench.repository('docker')}/fresh"
+    bad, fixed, shared = (image_group.image(text) for text in ("bad amd64", "fixed amd64", "arm64"))
+    for image in (bad, fixed, shared):
+        push(bench, name, image)
+    platform = {"os": "linux", "architecture": "amd64"}
+    for tag, image in ("2", fixed), ("1", bad):
+        push(bench, name, image_group.index(image, shared, platform=platform), tag)
+    indexes = "SELECT DISTINCT whole FROM content_link"
+    wait_until("the platforms", lambda: len(select(bench.node, indexes)) == 2)
+    bench.block(format="docker", package="fresh", versions="1")
+    with stopped_replica(bench.node) as db:  # This is the state of a block that came before the reading.
+        digest = bad.digest.removeprefix("sha256:")
+        db.execute("DELETE FROM block WHERE key = ?", [digest])
+        (index,) = db.execute("SELECT file_id FROM content_link WHERE instr(part, ?)", [digest]).fetchone()
+        db.execute("UPDATE content_file SET due_ms = -id WHERE id = ?", [index])
+        db.execute("DELETE FROM content_link WHERE file_id = ?", [index])
+    bench.sign_in()
+    wait_until("the platform's block", lambda: pulls(bench, name, bad.digest) == [403])
+    assert pulls(bench, name, "2", fixed.digest, shared.digest) == [200, 200, 200]
+    bench.unblock()
+    assert not select(bench.node, "SELECT 1 FROM block")
+
+
 def test_a_block_of_a_tag_covers_the_image_in_a_proxy(bench):
     tag = ImageTag(bench)
     digest = tag.move(30)

@@ -40,4 +40,9 @@ const char *block_source_kind(struct arena *a, const char *type);
 void blocks_of_binaries(struct meta_reader *r, int64_t repo_id, const char *type, const char *key,
                         void (*each)(const struct block *b, void *arg), void *arg);
 
+struct txn;
+/* For the operation that has stored the links of a content_file. If that is an index and a part of a block,
+ * its platforms become parts too. */
+void block_platforms_add(struct txn *t, int64_t file_id);
+
 #endif
