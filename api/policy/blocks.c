@@ -219,8 +219,23 @@ static void moved_tag_warn(struct http_request *req, const struct block *b, stru
 static void pending_sources_warn(struct http_request *req, const char *format)
 {
     if (block_source_kind(&req->arena, format) && source_packages_are_pending(worker_of(req)->reader))
-        reply_warn(req, "the source packages of the binaries from before the upgrade have not all been read "
-                        "yet; the block covers each of those binaries as soon as it has been read");
+        reply_warn(req,
+                   "this block misses the older binaries whose source package has not been read yet; they "
+                   "are read in the background once the upgrade is finalized, and you can block them by "
+                   "their own names meanwhile");
+}
+
+/* A leader that runs 0.8.0 stores a block without its parts. */
+static void narrow_block_warn(struct http_request *req, const json_t *block)
+{
+    enum { SCHEMA_WITH_PARTS = 89 };
+
+    if (json_flag_at(block, "narrow") && meta_reader_schema(worker_of(req)->reader) < SCHEMA_WITH_PARTS)
+        reply_warn(
+            req,
+            "this block covers only that name, and not its images or binaries, because the leader runs an "
+            "older release; after the upgrade is finalized, run `pantera block widen %lld`",
+            (long long)json_integer_value(json_object_get(block, "id")));
 }
 
 /* Adds how many versions in the caller's repositories a block of a package matches, and why it does not
@@ -352,6 +367,7 @@ static void created(struct http_request *req, json_t *result)
 {
     json_t *block = block_by_id(req, json_integer_value(json_object_get(result, "id")));
 
+    narrow_block_warn(req, block);
     reply_done(req, 201, block ? block : json_incref(result));
 }
 

@@ -15,7 +15,7 @@ from oci import call, push_blob, push_manifest
 from pantera import PASSWORD, figure_of, wait_until
 from replicas import select
 from rpms import small_rpm
-from upgrades import TODAY, replace, run_release, wait_state
+from upgrades import TODAY, make_leader, replace, run_release, wait_state
 
 KINDS = [kind for kind in FORMATS if kind.name in ("deb", "rpm", "apk")]
 
@@ -96,6 +96,16 @@ def test_binaries_get_their_source_packages(old):
         for repo in repos[kind.name]:
             statuses = [kind.download(old.admin, repo, name, "5.6").status for name in ("liblzma5", "zlib1g")]
             assert statuses == [403, 200]
+
+
+def test_a_block_under_an_old_leader_says_that_it_must_be_widened(make_cluster):
+    new, _, leader = make_cluster(prepare=lambda node: run_release(node, "0.8.0")).nodes
+    admin = new.admin()
+    replace(new, TODAY)
+    make_leader(admin, leader)
+    block = admin.api("POST", "/blocks", {"package": "deb:xz-utils", "reason": "bad"}).json()
+    advised = any(f"`pantera block widen {block['id']}`" in warning for warning in block["warnings"])
+    assert advised == ("binaries" not in block)  # An election may have come in between.
 
 
 @pytest.mark.parametrize("command", ["widen", "add"])
