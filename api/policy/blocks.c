@@ -216,6 +216,20 @@ static void moved_tag_warn(struct http_request *req, const struct block *b, stru
     }
 }
 
+/* A hijacked tag is often blocked before anyone has pulled its new image. */
+static void cached_tag_warn(struct http_request *req, struct block_parts parts)
+{
+    char cached[32];
+
+    if (parts.cached_ms)
+        reply_warn(
+            req,
+            "this block covers the image that a proxy cached for the tag at %s; if the upstream has moved "
+            "the tag since, its new image can be pulled under other names, so look up its digest there "
+            "and run `pantera block add sha256:DIGEST`",
+            clock_rfc3339(parts.cached_ms, cached));
+}
+
 static void pending_sources_warn(struct http_request *req, const char *format)
 {
     if (block_source_kind(&req->arena, format) && source_packages_are_pending(worker_of(req)->reader))
@@ -456,6 +470,7 @@ static bool effect_check(struct http_request *req, const json_t *args)
     parts_describe(req, &b, parts, req->call->preview);
     unknown_image_warn(req, &b, parts);
     moved_tag_warn(req, &b, parts);
+    cached_tag_warn(req, parts);
     pending_sources_warn(req, b.kind);
     return true;
 }

@@ -133,6 +133,12 @@ static void image_parts_find(struct image_search *s, int64_t repo_id, const char
     if (!part.key || tag_had_other_image(s, tag, part.key))
         return;
     part_append(&s->found, s->arena, part);
+    if (!s->found.cached_ms)
+        s->found.cached_ms =
+            sql_number(s->reader,
+                       "SELECT a.modified_ms FROM artifact a CROSS JOIN upstream u USING (repo_id, path) "
+                       "WHERE a.repo_id = ? AND a.path = ? || '/_tags/' || ? AND a.modified_ms <= ?",
+                       repo_id, image, tag, s->at_ms);
     struct sql *q = sql_query(s->reader,
                               "SELECT substr(part, -64) FROM content_link l WHERE repo_id = ?1 "
                               "AND whole = ?2 || '/_manifests/sha256/' || ?3 AND " IS_OWN_PLATFORM,

@@ -104,6 +104,8 @@ def test_a_block_gets_the_platforms_of_an_index_that_is_read_later(make_bench):
 def test_a_block_of_a_tag_covers_the_image_in_a_proxy(bench):
     tag = ImageTag(bench)
     digest = tag.move(30)
+    preview = bench.admin.api("POST", "/blocks?dry_run=true", {"package": "docker:a/web:1", "reason": "bad"})
+    assert any("a proxy cached for the tag at 2" in warning for warning in preview.json()["warnings"])
     tag.block("1")
     tag.get(f"a/web/manifests/{digest}", 403)
     bench.unblock()

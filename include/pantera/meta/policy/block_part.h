@@ -16,6 +16,8 @@
 struct block_parts {
     struct block_subject *list; /* of a digest, `package` is the image's name, and `versions` is the tag */
     unsigned count;
+    int64_t
+        cached_ms; /* If a search found an image under a proxy's tag: when that was cached. Otherwise 0. */
 };
 
 /* The parts that a block has. */
