@@ -265,15 +265,68 @@ void blocks_of_binaries(struct meta_reader *r, int64_t repo_id, const char *type
 
 /* --- any block --- */
 
-/* `parts` with those that the block would have got at `at_ms`. */
-static struct block_parts parts_find(struct meta_reader *r, struct arena *a, const struct block *b,
-                                     int64_t at_ms, struct block_parts parts)
+/* Adds to *parts the images that users' blocks have for the one tag of `b`, whichever tags they name besides.
+ * Returns the first of these blocks, or `b` with the id 0 if none of them lasts beyond `now_ms`. */
+static struct block tag_blocks_read(struct meta_reader *r, struct arena *a, const struct block *b,
+                                    int64_t now_ms, struct block_parts *parts)
 {
-    if (!type_exists(b->kind))
-        return parts;
-    if (type_has_images(b->kind))
-        return images_find((struct image_search){ r, a, .at_ms = at_ms, .settled = parts }, b);
-    const char *kind = block_source_kind(a, b->kind);
+    enum { ID, VERSIONS, CREATED_MS };
+    struct block first = *b, each = *b;
+    struct sql *q =
+        sql_query(r,
+                  "SELECT id, versions, created_ms FROM block WHERE kind = ? AND key = ? "
+                  "AND NOT instr(ifnull(created_by, ''), ':') AND +until_ms > ? "
+                  "AND instr(' ' || replace(versions, '|', ' ') || ' ', ' ' || ? || ' ') ORDER BY +id",
+                  b->kind, b->key, now_ms, b->versions);
+
+    first.id = 0;
+    while (sql_row(q)) {
+        each.id = sql_int(q, ID);
+        each.versions = sql_str(q, VERSIONS, a);
+        each.created_ms = sql_int(q, CREATED_MS);
+        if (!first.id)
+            first = each;
+        const struct block_parts known = block_parts_of(r, a, &each);
+        for (unsigned i = 0; i < known.count; i++)
+            if (strcmp(known.list[i].versions, b->versions) == 0)
+                part_append(parts, a, known.list[i]);
+    }
+    sql_end(q);
+    return first;
+}
+
+/* Returns `parts` with the image that each tag had when it was first blocked, by `b` or another block. With
+ * `takes_new_tags`, a tag that was not blocked or not stored then gets its present image. */
+static struct block_parts blocked_images_find(struct meta_reader *r, struct arena *a, const struct block *b,
+                                              int64_t now_ms, bool takes_new_tags, struct block_parts parts)
+{
+    struct block tag = *b;
+
+    for (char *rest = arena_strdup(a, b->versions); rest;) {
+        tag.versions = strsep(&rest, " |");
+        if (!*tag.versions)
+            continue;
+        const struct block first = tag_blocks_read(r, a, &tag, now_ms, &parts);
+        int64_t blocked_ms = first.id ? first.created_ms : 0;
+        if (blocked_ms)
+            parts = images_find((struct image_search){ r, a, .at_ms = blocked_ms, .settled = parts }, &tag);
+        if (takes_new_tags)
+            parts = images_find(
+                (struct image_search){ r, a, .at_ms = NOW, .after_ms = blocked_ms, .settled = parts }, &tag);
+    }
+    return parts;
+}
+
+static bool names_images(const struct block *b)
+{
+    return type_exists(b->kind) && type_has_images(b->kind);
+}
+
+/* Returns `parts` with the block's source package, if its format has those. */
+static struct block_parts source_find(struct arena *a, const struct block *b, struct block_parts parts)
+{
+    const char *kind = type_exists(b->kind) ? block_source_kind(a, b->kind) : NULL;
+
     if (kind)
         part_append(&parts, a, (struct block_subject){ kind, b->key, b->package, b->versions, NULL });
     return parts;
@@ -281,29 +334,18 @@ static struct block_parts parts_find(struct meta_reader *r, struct arena *a, con
 
 struct block_parts block_parts_widened(struct meta_reader *r, struct arena *a, const struct block *b)
 {
-    return parts_find(r, a, b, b->created_ms, block_parts_of(r, a, b));
-}
+    const struct block_parts parts = block_parts_of(r, a, b);
 
-/* The date of the user's block that has the same subject and is in force, or 0. */
-static int64_t repeated_block_date(struct meta_reader *r, const struct block *b, int64_t now_ms)
-{
-    return sql_number(r,
-                      "SELECT created_ms FROM block WHERE kind = ? AND key = ? AND +versions = ? "
-                      "AND NOT instr(ifnull(created_by, ''), ':') AND until_ms > ?",
-                      b->kind, b->key, b->versions, now_ms);
+    return names_images(b) ? blocked_images_find(r, a, b, b->created_ms, false, parts)
+                           : source_find(a, b, parts);
 }
 
 struct block_parts block_parts_if_added(struct meta_reader *r, struct arena *a, const struct block *b,
                                         int64_t now_ms)
 {
-    int64_t blocked_ms =
-        type_exists(b->kind) && type_has_images(b->kind) ? repeated_block_date(r, b, now_ms) : 0;
+    const struct block_parts none = { 0 };
 
-    if (!blocked_ms)
-        return parts_find(r, a, b, NOW, (struct block_parts){ 0 });
-    const struct block_parts parts = parts_find(r, a, b, blocked_ms, block_parts_of(r, a, b));
-    return images_find((struct image_search){ r, a, .at_ms = NOW, .after_ms = blocked_ms, .settled = parts },
-                       b);
+    return names_images(b) ? blocked_images_find(r, a, b, now_ms, true, none) : source_find(a, b, none);
 }
 
 bool block_is_narrow(struct meta_reader *r, struct arena *a, const struct block *b)
@@ -348,6 +390,15 @@ int64_t block_parts_count(struct txn *t, int64_t block_id)
         "SELECT count(*) FROM block b CROSS JOIN block p WHERE b.id = ? AND p.created_by = '" BLOCK_PART
         "' || b.kind || ' ' || b.key || ' ' || b.versions",
         block_id);
+}
+
+/* The date of the user's block that has the same subject and is in force, or 0. */
+static int64_t repeated_block_date(struct meta_reader *r, const struct block *b, int64_t now_ms)
+{
+    return sql_number(r,
+                      "SELECT created_ms FROM block WHERE kind = ? AND key = ? AND +versions = ? "
+                      "AND NOT instr(ifnull(created_by, ''), ':') AND until_ms > ?",
+                      b->kind, b->key, b->versions, now_ms);
 }
 
 /* A repeated block gets a new date, which overrides what people have allowed since. But if its tag has moved

@@ -126,6 +126,18 @@ def test_repeating_a_block_spares_the_image_that_its_tag_has_moved_to(bench):
     assert pulls(bench, name, bad, "latest", fixed) == [403, 403, 200]
 
 
+def test_a_longer_list_of_tags_spares_the_image_that_a_blocked_tag_has_moved_to(bench):
+    name = f"{bench.repository('docker')}/listed"
+    bad = push(bench, name, image_group.image("listed bad"), "latest")
+    also_bad = push(bench, name, image_group.image("listed bad too"), "1.4")
+    bench.block(package="docker:listed:latest")
+    fixed = push(bench, name, image_group.image("listed fix"), "latest")
+    bench.block(format="docker", package="listed", versions="latest || 1.4")
+    bench.cli("block", "widen", str(bench.blocks[1]))
+    assert bench.admin.must("GET", f"/blocks/{bench.blocks[1]}")["images"] == [bad, also_bad]
+    assert pulls(bench, name, bad, also_bad, fixed) == [403, 403, 200]
+
+
 def test_repeating_a_block_adds_the_image_of_a_tag_that_was_unknown(bench):
     name = f"{bench.repository('docker')}/late"
     bench.block(package="docker:late:1")

@@ -24,8 +24,8 @@ struct block_parts {
 struct block_parts block_parts_of(struct meta_reader *r, struct arena *a, const struct block *b);
 /* The same, with those that it would have got on the day of its creation. */
 struct block_parts block_parts_widened(struct meta_reader *r, struct arena *a, const struct block *b);
-/* The parts that it would have if it were added now. If it repeats a block that is in force, each tag keeps
- * the image that it had then. Only a tag that was not stored then gets its present one. */
+/* The parts that it would have if it were added now. A tag that a block in force already names keeps
+ * the image that it had then, unless it was not stored then. */
 struct block_parts block_parts_if_added(struct meta_reader *r, struct arena *a, const struct block *b,
                                         int64_t now_ms);
 /* The images that its tags name now, each before its platforms. */
