@@ -521,6 +521,22 @@ void blocks_post(struct http_request *req)
     }
 }
 
+static void widening_warn(struct http_request *req, int64_t id)
+{
+    struct meta_reader *r = worker_of(req)->reader;
+    struct block_row *rows;
+    unsigned count;
+    int64_t total;
+
+    block_list(r, &req->arena, id, NULL, true, 0, 1, &rows, &count, &total);
+    if (!count)
+        return;
+    const struct block *b = &rows[0].block;
+    json_decref(rows[0].exempt);
+    moved_tag_warn(req, b, block_parts_widened(r, &req->arena, b));
+    pending_sources_warn(req, b->kind);
+}
+
 void blocks_put(struct http_request *req)
 {
     static const char *const subject[] = { "format", "package", "versions", "digest", "upstream", NULL };
@@ -536,7 +552,7 @@ void blocks_put(struct http_request *req)
     if (!exempt_expand(req, changes, shown))
         return;
     if (json_flag_at(changes, "widen") && json_string_at(shown, "format"))
-        pending_sources_warn(req, json_string_at(shown, "format"));
+        widening_warn(req, id);
     advise_block_exempt(req, json_object_get(changes, "exempt"));
     if (expiry_convert(req, changes))
         api_propose(req, "block.change", json_copy(changes), api_done_204);

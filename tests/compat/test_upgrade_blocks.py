@@ -120,12 +120,15 @@ def test_a_block_gets_the_image_that_its_tag_had_then(old, command):
     name = f"{old.repository('docker')}/app"
     earlier, bad = push("earlier"), push("bad")
     old.block(format="docker", package="app", versions="latest")
-    later = [push("fixed"), push("newest")]
+    later = [push("fixed")]
+    old.admin.must("POST", "/blocks", {"package": "docker:app:latest", "reason": "repeated"})
+    later.append(push("newest"))
     restart(old)
     assert is_listed(old)
     arguments = [str(old.blocks[0])] if command == "widen" else ["docker:app:latest", "--reason", "bad"]
     for _ in range(2):
         assert bad in old.cli("block", command, *arguments)
+        assert f"block add {later[-1]}" in old.cli.err
     answers = [call(old.admin, "GET", f"/v2/{name}/manifests/{each}") for each in (earlier, bad, *later)]
     assert [answer.status for answer in answers] == [200, 403, 200, 200]
     assert not is_listed(old)

@@ -295,6 +295,40 @@ static struct block tag_blocks_read(struct meta_reader *r, struct arena *a, cons
     return first;
 }
 
+/* Repeating a block renews its date, so only the audit log has the first one. Returns 0 if it does not. */
+static int64_t first_added_ms(struct meta_reader *r, const struct block *b)
+{
+    enum { IS_REMOVAL, TIME_MS };
+    int64_t first_ms = 0;
+    struct sql *q =
+        sql_query(r,
+                  "SELECT e.action = 'block.remove', e.time_ms FROM audit_change c "
+                  "CROSS JOIN audit e USING (seq) WHERE c.package_key = ? || ':' || ? AND c.version = ? "
+                  "AND +e.action IN ('block.add', 'block.remove') ORDER BY c.seq DESC",
+                  b->kind, b->key, b->versions);
+
+    while (sql_row(q) && !sql_int(q, IS_REMOVAL))
+        first_ms = sql_int(q, TIME_MS);
+    sql_end(q);
+    return first_ms;
+}
+
+/* Returns `parts` with the image that `tag` named when the block `first` was added. The audit log is slow to
+ * search, so that is done only if the block's date leads to a further image. */
+static struct block_parts first_image_find(struct meta_reader *r, struct arena *a, const struct block *tag,
+                                           const struct block *first, struct block_parts parts)
+{
+    struct image_search at_date = { r, a, .at_ms = first->created_ms, .settled = parts };
+
+    if (images_find(at_date, tag).count == parts.count)
+        return parts;
+    int64_t first_ms = first_added_ms(r, first);
+    if (first_ms && first_ms < first->created_ms)
+        at_date.settled =
+            images_find((struct image_search){ r, a, .at_ms = first_ms, .settled = parts }, tag);
+    return images_find(at_date, tag);
+}
+
 /* Returns `parts` with the image that each tag had when it was first blocked, by `b` or another block. With
  * `takes_new_tags`, a tag that was not blocked or not stored then gets its present image. */
 static struct block_parts blocked_images_find(struct meta_reader *r, struct arena *a, const struct block *b,
@@ -309,7 +343,7 @@ static struct block_parts blocked_images_find(struct meta_reader *r, struct aren
         const struct block first = tag_blocks_read(r, a, &tag, now_ms, &parts);
         int64_t blocked_ms = first.id ? first.created_ms : 0;
         if (blocked_ms)
-            parts = images_find((struct image_search){ r, a, .at_ms = blocked_ms, .settled = parts }, &tag);
+            parts = first_image_find(r, a, &tag, &first, parts);
         if (takes_new_tags)
             parts = images_find(
                 (struct image_search){ r, a, .at_ms = NOW, .after_ms = blocked_ms, .settled = parts }, &tag);
