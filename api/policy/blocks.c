@@ -186,7 +186,7 @@ static void unknown_image_warn(struct http_request *req, const struct block *b, 
     bool names_tag = type_has_images(b->kind) && strcmp(b->versions, "*") != 0 && !strchr(b->versions, ':');
 
     if (names_tag && !parts.count && !block_present_images(worker_of(req)->reader, &req->arena, b).count)
-        reply_warn(req, "no repository has stored that tag, so its image is unknown and can still be pulled "
+        reply_warn(req, "no repository has that tag now, so its image is unknown and can still be pulled "
                         "by digest; if you know the digest, block it too");
 }
 

@@ -79,8 +79,9 @@ static void understood(struct cli *cli, const json_t *block)
         cli_tame(what);
         if (id)
             printf("Block %lld: ", (long long)json_integer_value(id));
-        printf("%s%s. It matches %lld stored version%s.\n", id ? "" : "Would block ", what,
-               (long long)json_integer_value(matches), json_integer_value(matches) == 1 ? "" : "s");
+        printf("%s%s. It matches %lld stored version%s%s.\n", id ? "" : "Would block ", what,
+               (long long)json_integer_value(matches), json_integer_value(matches) == 1 ? "" : "s",
+               json_object_get(block, "binaries") ? " under that name" : "");
         parts_say(cli, block);
     } else if (!id) {
         puts("The block is valid.");

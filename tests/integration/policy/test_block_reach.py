@@ -148,7 +148,7 @@ def test_repeating_a_block_adds_the_image_of_a_tag_that_was_unknown(bench):
 
 def test_a_block_of_an_unknown_tag_says_what_it_misses(bench):
     answer = bench.admin.api("POST", "/blocks?dry_run=true", {"package": "docker:never:1", "reason": "bad"})
-    assert "by digest" in answer.json()["warnings"][0]
+    assert "no repository has that tag now" in answer.json()["warnings"][0]
 
 
 # --- source packages ---
@@ -232,7 +232,8 @@ def test_a_rebuilt_deb_is_blocked_by_the_version_of_its_source(bench):
     repo = bench.repository("deb")
     data = small_deb("libgcc1", "1:12-2+b1", more="Source: gcc-12 (12.2-14)\n")
     path = bench.admin.put(f"/{repo}/?suite=stable", data).headers["Location"].split(f"/{repo}/")[1]
-    assert "libgcc1" in bench.cli("block", "add", "deb:gcc-12=12.2-14", "--reason", "incident")
+    said = bench.cli("block", "add", "deb:gcc-12=12.2-14", "--reason", "incident")
+    assert "0 stored versions under that name" in said and "libgcc1" in said
     bench.blocks += [block["id"] for block in bench.admin.must("GET", "/blocks")["items"]]
     assert b"incident" in bench.admin.get(f"/{repo}/{path}", 403).body
 
