@@ -65,7 +65,10 @@ struct affected {
     bool has_campaign;        /* among the questions */
     bool has_skipped_members; /* of a campaign or a file name, so an empty answer proves nothing */
     json_t *digests;          /* of questions and campaigns, as keys with DIGEST_PREFIX */
-    enum err name_err;        /* the name looks wrong, so "nobody" would mislead */
+    json_t *tagged_images;    /* digest → {certain, tags}: what the tags among the questions stand for */
+    json_t
+        *asked_versions; /* the ids in `downloads` for LIST_DOWNLOADS → true if they had only one content */
+    enum err name_err;   /* the name looks wrong, so "nobody" would mislead */
     struct contents_search *contents;
     struct download_search *downloads;
     struct spread *spread; /* NULL: the caller may not read the audit log */
@@ -100,10 +103,11 @@ enum { DOWNLOAD_ROUNDING_MS = SLOT_MINUTE + SLOT_SECOND };
 
 /* downloads.c. Each version in f->downloads has such a label, which says how its downloads are listed. */
 struct download_label {
-    enum affected_list list;     /* For LIST_HOSTED, the downloads are only counted. */
-    json_t *item;                /* describes the version */
-    const int64_t *platform_ids; /* An index omits the clients that also pulled one of these platforms. */
-    unsigned platform_count;
+    enum affected_list list; /* For LIST_HOSTED, the downloads are only counted. */
+    json_t *item;            /* describes the version */
+    const int64_t
+        *twin_ids; /* Their clients are not listed again: an index's platforms, or an image's tags. */
+    unsigned twin_count;
     struct content_period *periods; /* when the version had the digest that was asked for; none: always */
     unsigned period_count;
     bool is_ambiguous; /* it was asked for by name, but has had several contents */
@@ -116,7 +120,14 @@ struct download_match {
 struct download_match download_match(const struct download_record *d, const struct download_label *label);
 /* Takes the label's item. */
 void affected_downloads_want(struct affected *f, int64_t version_id, struct download_label label);
+/* The version's value in f->asked_versions, or NULL. */
+const json_t *affected_asked_version(const struct affected *f, int64_t version_id);
 void affected_downloads_list(struct affected *f);
+
+/* image_tags.c. Note the tags of each name first, and then ask once for the pulls of their images. */
+struct block_subject;
+void tagged_images_note(struct affected *f, const struct block_subject *wanted, bool is_synonym);
+void tagged_images_search(struct affected *f);
 
 /* digests.c */
 void affected_digests_search(struct affected *f);

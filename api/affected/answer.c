@@ -206,6 +206,8 @@ static void affected_begin(struct http_request *req, json_t *questions, bool is_
                             .packages = json_in(a, json_object()),
                             .named = json_in(a, json_object()),
                             .digests = json_in(a, json_object()),
+                            .tagged_images = json_in(a, json_object()),
+                            .asked_versions = json_in(a, json_object()),
                             .gaps = { .unchecked_families = json_in(a, json_object()),
                                       .scanned_families = json_in(a, json_object()),
                                       .hosted_repos = json_in(a, json_object()),

@@ -27,12 +27,24 @@ struct listing {
     struct summary downloads, pulls;
 };
 
+static const char *version_key(const struct affected *f, int64_t version_id)
+{
+    return arena_printf(f->arena, "%lld", (long long)version_id);
+}
+
+const json_t *affected_asked_version(const struct affected *f, int64_t version_id)
+{
+    return json_object_get(f->asked_versions, version_key(f, version_id));
+}
+
 void affected_downloads_want(struct affected *f, int64_t version_id, struct download_label label)
 {
     json_in(f->arena, label.item);
+    if (label.list == LIST_DOWNLOADS)
+        json_object_set_new(f->asked_versions, version_key(f, version_id), json_boolean(!label.is_ambiguous));
     download_search_add(f->downloads, version_id, arena_memdup(f->arena, &label, sizeof label));
-    for (unsigned i = 0; i < label.platform_count; i++)
-        download_search_add(f->downloads, label.platform_ids[i], NULL);
+    for (unsigned i = 0; i < label.twin_count; i++)
+        download_search_add(f->downloads, label.twin_ids[i], NULL);
 }
 
 /* The history has only a client's first and last download, and rounds those times outwards. */
@@ -151,11 +163,11 @@ static void on_download(const struct download_record *d, void *version_label, vo
         f->gaps.hosted_downloads++;
         return;
     }
-    for (unsigned i = 0; i < label->platform_count; i++)
-        if (download_search_has(f->downloads, label->platform_ids[i]))
-            return;
     if (f->spread && label->list == LIST_DOWNLOADS)
         spread_download_add(f->spread, d, label);
+    for (unsigned i = 0; i < label->twin_count; i++)
+        if (download_search_has(f->downloads, label->twin_ids[i]))
+            return;
     if (user_of(d))
         json_object_set_new(f->users[label->list], d->user, json_null());
     if (affected_item_count(f, label->list))

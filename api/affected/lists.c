@@ -222,6 +222,8 @@ static void name_search(struct package_search *s)
     package_find(f->reader, f->arena, wanted->kind, wanted->key, on_stored, s);
     if (f->sees_downloads)
         downloaded_versions_each(f->reader, wanted->kind, wanted->key, wanted->versions, on_downloaded, s);
+    if (f->sees_downloads && s->is_named && type_has_images(wanted->kind))
+        tagged_images_note(f, wanted, s->is_synonym);
     if (f->sees_downloads && f->sees_all_repos)
         download_versions_each(f->reader, wanted->kind, wanted->key, on_downloaded_version, s);
 }
@@ -427,9 +429,9 @@ static void pulls_add(struct holder_visit *v)
     if (!is_whole_affected && h->part_count == 1)
         return;
     int64_t *platform_ids = arena_alloc(v->affected->arena, h->part_count * sizeof *platform_ids);
-    struct download_label whole = { .list = LIST_PULLS, .platform_ids = platform_ids };
+    struct download_label whole = { .list = LIST_PULLS, .twin_ids = platform_ids };
     for (const struct contents_part *p = h->parts + 1; p < h->parts + h->part_count; p++) {
-        int64_t version_id = platform_ids[whole.platform_count++] = part_version_id(v, p);
+        int64_t version_id = platform_ids[whole.twin_count++] = part_version_id(v, p);
         if (is_whole_affected || part_contains(v, p, NULL))
             part_pulls_add(v, p, version_id, (struct download_label){ .list = LIST_PULLS });
     }
@@ -565,6 +567,7 @@ void affected_lists_make(struct affected *f)
         f->workloads = workload_search_new(f->reader, f->arena);
     json_object_foreach (f->packages, key, package)
         package_search(f, key, package);
+    tagged_images_search(f);
     affected_digests_search(f);
     if (json_object_size(f->packages) > 0 || json_array_size(f->advisories) > 0)
         holders_search(&visit);

@@ -98,13 +98,25 @@ void content_stays_each(struct meta_reader *r, const unsigned char sha256[32],
     sql_end(q);
 }
 
+#define CONTENTS_OF_PATH                                                                                     \
+    "SELECT DISTINCT sha256 FROM (SELECT sha256 FROM former_file WHERE repo_id = ?1 AND path = ?2 "          \
+    "UNION ALL SELECT sha256 FROM artifact f CROSS JOIN blob b ON b.id = f.blob_id "                         \
+    "WHERE repo_id = ?1 AND path = ?2)"
+
+void path_digests_each(struct meta_reader *r, int64_t repo_id, const char *path,
+                       void (*each)(const char *digest, void *arg), void *arg)
+{
+    struct sql *q =
+        sql_query(r, "SELECT 'sha256:' || lower(hex(sha256)) FROM (" CONTENTS_OF_PATH ")", repo_id, path);
+
+    while (sql_row(q))
+        each(sql_str(q, 0, NULL), arg);
+    sql_end(q);
+}
+
 bool path_was_reused(struct meta_reader *r, int64_t repo_id, const char *path)
 {
-    return sql_number(r,
-                      "SELECT count(*) FROM (SELECT DISTINCT sha256 FROM (SELECT sha256 FROM former_file "
-                      "WHERE repo_id = ?1 AND path = ?2 UNION ALL SELECT sha256 FROM artifact f CROSS JOIN "
-                      "blob b ON b.id = f.blob_id WHERE repo_id = ?1 AND path = ?2) LIMIT 2)",
-                      repo_id, path) > 1;
+    return sql_number(r, "SELECT count(*) FROM (" CONTENTS_OF_PATH " LIMIT 2)", repo_id, path) > 1;
 }
 
 /* One migration brings both records. */

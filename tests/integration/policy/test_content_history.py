@@ -120,6 +120,34 @@ def test_an_image_exposes_those_who_pulled_its_digest(admin, make_node):
     assert set(exposed(admin, "docker:hub/app@latest").values()) == {"possibly"}
 
 
+def test_a_tag_stands_for_its_image(admin):
+    kind, cli, manifests = Docker(), admin_cli(admin.node), "/v2/tags/tool/manifests"
+    put_repo(admin, "tags", "docker")
+
+    def publish(tag, content):
+        assert kind.publish(admin, "tags", "tool", tag, content).status < 300
+        image = admin.repo("GET", f"{manifests}/{tag}", None, {"Pantera-Purpose": "scan"})
+        media_type = {"Content-Type": image.headers["Content-Type"]}
+        assert admin.repo("PUT", f"{manifests}/latest", image.body, media_type).status == 201
+
+    publish("1.4", "bad")
+    bad = sha(fetch(admin, "by-tag", f"{manifests}/1.4", "docker:tool"))
+    fetch(admin, "by-alias", f"{manifests}/latest", "docker:tool")
+    fetch(admin, "by-digest", f"{manifests}/{bad}", "docker:tool")
+    victims = dict.fromkeys(("by-tag", "by-alias", "by-digest"), "certainly")
+    assert exposed(admin, "docker:tool:1.4") == victims
+    assert sorted(item["user"] for item in downloads(admin, "docker:tool:1.4")) == sorted(victims)
+
+    cli("block", "add", "docker:tool:1.4", "--reason", "worm", "--campaign", "tool")
+    publish("1.5", "fixed")
+    downloads(admin, sha(fetch(admin, "by-fix", f"{manifests}/1.5", "docker:tool")), 1)
+    assert exposed(admin, "campaign:tool") == victims
+    assert exposed(admin, "docker:tool:latest") == dict.fromkeys((*victims, "by-fix"), "possibly")
+
+    cli("block", "add", "docker:tool:latest", "--reason", "worm")
+    assert exposed(admin, "docker:tool:latest") == {"by-fix": "certainly", "by-alias": "possibly"}
+
+
 def test_former_content_is_forgotten_with_the_downloads(make_node):
     node = make_node()
     admin = node.admin()

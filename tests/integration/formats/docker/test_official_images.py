@@ -79,7 +79,11 @@ def test_the_history_has_each_pull_once_under_either_name(bench, prefix):
     def answer():
         return bench.admin.must("GET", f"/affected?q=docker:{prefix}{name}:1")
 
-    wait_until("both pulls", lambda: sorted(d["user"] for d in answer()["downloads"]["items"]) == users)
+    def pullers():
+        """Other tests' proxies can have the same image."""
+        return sorted(d["user"] for d in answer()["downloads"]["items"] if d["repository"] == proxy)
+
+    wait_until("both pulls", lambda: pullers() == users)
     assert "check the spelling" not in str(answer())
 
 

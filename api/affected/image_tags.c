@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A tag stands for its image, as it does in a block. This file finds those who pulled that image by its
+ * digest or under another tag. If a tag has had several images, it stands for the blocked one, or else
+ * possibly for each of them. */
+#include <string.h>
+
+#include "api/affected/affected.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/meta/artifacts/content_history.h"
+#include "pantera/meta/artifacts/manifest.h"
+#include "pantera/meta/policy/block_part.h"
+#include "pantera/meta/policy/third_party.h"
+#include "pantera/meta/repositories/format.h"
+
+/* --- the images of a tag --- */
+
+struct tag_search {
+    struct affected *affected;
+    const struct block_subject *wanted;
+    const char *tag;
+    bool is_synonym;
+    json_t *tag_ids; /* under which its own pulls are recorded, one for each repository */
+    json_t *blocked; /* as keys, the digests that blocks of the tag cover */
+    json_t *images;  /* digest → true if the tag has had no other image in that repository */
+    bool has_moved;  /* in the present repository */
+    bool has_ever_moved;
+};
+
+static void parts_add(const struct tag_search *s, struct block_parts parts, json_t *images, bool is_certain)
+{
+    for (unsigned i = 0; i < parts.count; i++) {
+        const char *digest = arena_printf(s->affected->arena, DIGEST_PREFIX "%s", parts.list[i].key);
+        if (strcmp(parts.list[i].versions, s->tag) == 0 && !json_object_get(images, digest))
+            json_object_set_new(images, digest, json_boolean(is_certain));
+    }
+}
+
+static void on_block(const struct block *b, void *arg)
+{
+    const struct tag_search *s = arg;
+
+    if (b->until_ms > clock_wall_ms())
+        parts_add(s, block_parts_of(s->affected->reader, s->affected->arena, b), s->blocked, true);
+}
+
+static void on_digest(const char *digest, void *arg)
+{
+    const struct tag_search *s = arg;
+
+    json_object_set_new(s->images, digest, json_boolean(!s->has_moved || json_flag_at(s->images, digest)));
+}
+
+static void repository_search(struct tag_search *s, const struct search_repo *repo)
+{
+    struct affected *f = s->affected;
+    const char *name = s->wanted->key, *path = image_reference_path(f->arena, name, s->tag);
+
+    if (strcmp(type_family(f->arena, repo->type), s->wanted->kind) != 0 ||
+        !job_readable_repo(f->job, repo->id, path, name))
+        return;
+    if (s->is_synonym && !repository_is_third_party(f->reader, repo->id, repo->type))
+        return;
+    int64_t id = downloaded_version_id(f->reader, repo->id, s->wanted->kind, name, s->tag);
+    if (id)
+        json_array_append_new(s->tag_ids, json_integer(id));
+    s->has_moved = path_was_reused(f->reader, repo->id, path);
+    s->has_ever_moved |= s->has_moved;
+    path_digests_each(f->reader, repo->id, path, on_digest, s);
+}
+
+/* Blocks know the platforms of an image too. They cover all repositories, so not every caller may ask. */
+static void blocks_search(struct tag_search *s)
+{
+    struct affected *f = s->affected;
+    const struct block of_tag = {
+        .kind = s->wanted->kind, .key = s->wanted->key, .versions = s->tag, .exempt = ""
+    };
+
+    blocks_of_package(f->reader, of_tag.kind, of_tag.key, true, on_block, s);
+    if (!s->is_synonym)
+        parts_add(s, block_present_images(f->reader, f->arena, &of_tag), s->images, !s->has_ever_moved);
+}
+
+static void image_note(const struct tag_search *s, const char *digest, bool is_certain)
+{
+    json_t *all = s->affected->tagged_images;
+
+    if (!json_object_get(all, digest))
+        json_object_set_new(all, digest, json_pack("{s:[]}", "tags"));
+    json_t *image = json_object_get(all, digest);
+    json_array_extend(json_object_get(image, "tags"), s->tag_ids);
+    if (is_certain)
+        json_object_set_new(image, "certain", json_true());
+}
+
+static void tag_note(struct tag_search s)
+{
+    struct affected *f = s.affected;
+    const json_t *is_certain;
+    const char *digest;
+
+    s.tag_ids = json_in(f->arena, json_array());
+    s.blocked = json_in(f->arena, json_object());
+    s.images = json_in(f->arena, json_object());
+    for (unsigned i = 0; i < f->job->repo_count; i++)
+        repository_search(&s, &f->job->repos[i]);
+    if (f->sees_all_repos)
+        blocks_search(&s);
+    if (s.has_ever_moved && f->spread)
+        json_object_set_new(f->gaps.reused, arena_printf(f->arena, "%s@%s", s.wanted->package, s.tag),
+                            json_null());
+    json_t *meant = s.has_ever_moved && json_object_size(s.blocked) > 0 ? s.blocked : s.images;
+    json_object_update(meant, s.blocked);
+    json_object_foreach (meant, digest, is_certain)
+        image_note(&s, digest, json_is_true(is_certain));
+}
+
+/* Tags have no order, so a range is a list of tags and digests. */
+void tagged_images_note(struct affected *f, const struct block_subject *wanted, bool is_synonym)
+{
+    for (char *rest = arena_strdup(f->arena, wanted->versions); rest;) {
+        const char *tag = strsep(&rest, " |");
+        if (*tag && !strpbrk(tag, "*:"))
+            tag_note((struct tag_search){ f, wanted, tag, is_synonym });
+    }
+}
+
+/* --- their pulls --- */
+
+/* A pull by tag is recorded under the digest too, so the tag is the twin of its image. */
+static void on_pulled(const struct downloaded_version *v, void *arg)
+{
+    struct affected *f = arg;
+    const struct search_repo *repo = job_readable_repo(f->job, v->repo_id, v->path, v->name);
+    const json_t *image = json_object_get(f->tagged_images, v->version),
+                 *tags = json_object_get(image, "tags"), *id;
+    size_t i;
+
+    if ((!repo && !f->sees_all_repos) || affected_asked_version(f, v->id) ||
+        json_object_get(f->digests, v->version))
+        return;
+    int64_t *tag_ids = arena_alloc(f->arena, (json_array_size(tags) + 1) * sizeof *tag_ids);
+    json_array_foreach (tags, i, id)
+        tag_ids[i] = json_integer_value(id);
+    json_t *item = json_pack("{s:s?, s:o, s:s}", "repository", repo ? repo->name : NULL, "package",
+                             json_text_foreign(v->key, strlen(v->key)), "version", v->version);
+    affected_downloads_want(f, v->id,
+                            (struct download_label){ .list = LIST_DOWNLOADS,
+                                                     .item = item,
+                                                     .twin_ids = tag_ids,
+                                                     .twin_count = (unsigned)json_array_size(tags),
+                                                     .is_ambiguous = !json_flag_at(image, "certain") });
+}
+
+void tagged_images_search(struct affected *f)
+{
+    if (json_object_size(f->tagged_images) > 0)
+        downloaded_images_each(f->reader, json_text(f->arena, json_incref(f->tagged_images)), on_pulled, f);
+}
