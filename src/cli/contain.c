@@ -13,6 +13,9 @@
 #include "src/cli/affected.h"
 
 enum { ITEMS_PER_REQUEST = 200, ROUNDS_MAX = 10 };
+/* A node reports a new download after about a second, and the cluster then has to commit the report. The
+ * answer cannot show when that is over, because the period that it covers stands still on an idle node. */
+enum { REPORTS_WAIT_S = 3 };
 
 struct containment {
     struct cli *cli;
@@ -315,6 +318,7 @@ int cli_contain(struct cli *cli, int argc, char **argv)
         cli_say("nothing was changed, because the list is ambiguous; fix those lines first");
         return CLI_FAILED;
     }
+    sleep(REPORTS_WAIT_S);
     code = rounds_run(&c, argc ? argv[0] : NULL, &list);
     return code == CLI_OK && list.problems > 0 ? CLI_FAILED : code;
 }

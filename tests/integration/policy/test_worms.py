@@ -374,6 +374,14 @@ def test_the_answer_says_what_it_could_not_follow(admin):
     assert code == FAILED and "have expired" in out
 
 
+def test_a_download_just_before_the_command_is_contained(admin):
+    """The first download has just been reported, so the node holds back the second one for a second."""
+    cli, late = admin_cli(admin.node), robot(admin, "late")
+    infect(admin, robot(admin, "early"))
+    assert statuses(late, f"/public/{WORM_FILE}") == [200]
+    assert [item["name"] for item in cli.json(*CONTAIN)["credentials"]] == ["early", "late"]
+
+
 def test_following_nothing_is_no_success(admin):
     cli = admin_cli(admin.node)
 
