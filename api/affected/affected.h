@@ -66,9 +66,8 @@ struct affected {
     bool has_skipped_members; /* of a campaign or a file name, so an empty answer proves nothing */
     json_t *digests;          /* of questions and campaigns, as keys with DIGEST_PREFIX */
     json_t *tagged_images;    /* digest → {certain, tags}: what the tags among the questions stand for */
-    json_t
-        *asked_versions; /* the ids in `downloads` for LIST_DOWNLOADS → true if they had only one content */
-    enum err name_err;   /* the name looks wrong, so "nobody" would mislead */
+    json_t *asked_versions;   /* id in `downloads`, for LIST_DOWNLOADS → true unless it is ambiguous */
+    enum err name_err;        /* the name looks wrong, so "nobody" would mislead */
     struct contents_search *contents;
     struct download_search *downloads;
     struct spread *spread; /* NULL: the caller may not read the audit log */
@@ -104,9 +103,9 @@ enum { DOWNLOAD_ROUNDING_MS = SLOT_MINUTE + SLOT_SECOND };
 /* downloads.c. Each version in f->downloads has such a label, which says how its downloads are listed. */
 struct download_label {
     enum affected_list list; /* For LIST_HOSTED, the downloads are only counted. */
+    int64_t version_id;      /* set only by digests.c */
     json_t *item;            /* describes the version */
-    const int64_t
-        *twin_ids; /* Their clients are not listed again: an index's platforms, or an image's tags. */
+    const int64_t *twin_ids; /* Their clients are left out: an index's platforms, or an image's tags. */
     unsigned twin_count;
     struct content_period *periods; /* when the version had the digest that was asked for; none: always */
     unsigned period_count;
@@ -133,6 +132,9 @@ void tagged_images_search(struct affected *f);
 void affected_digests_search(struct affected *f);
 /* Reads "sha256:HEX". */
 bool digest_decode(const char *digest, unsigned char ret[32]);
+/* The version under which the downloads of a stay's file are recorded. 0: nobody has downloaded it. */
+struct content_stay;
+int64_t stay_version_id(struct meta_reader *r, struct arena *a, const struct content_stay *stay);
 /* A search of its own, for the downloads of the keys of `digests`. Its labels are download_labels. */
 struct download_search *digest_downloads_find(struct affected *f, json_t *digests);
 

@@ -76,7 +76,9 @@ static struct download_label *label_get(struct digest_search *s, int64_t version
     struct arena *a = s->affected->arena;
     const char *key = arena_printf(a, "%lld", (long long)version_id);
     const json_t *position = json_object_get(s->versions, key);
-    const struct download_label label = { .list = LIST_DOWNLOADS, .item = json_in(a, item) };
+    const struct download_label label = { .list = LIST_DOWNLOADS,
+                                          .version_id = version_id,
+                                          .item = json_in(a, item) };
     size_t count = json_object_size(s->versions);
 
     if (position)
@@ -86,6 +88,25 @@ static struct download_label *label_get(struct digest_search *s, int64_t version
     s->labels[count] = arena_memdup(a, &label, sizeof label);
     download_search_add(s->downloads, version_id, s->labels[count]);
     return s->labels[count];
+}
+
+static struct written stay_subject(struct arena *a, const struct content_stay *stay)
+{
+    if (!type_has_images(stay->type))
+        return package_of_file(a, stay->type, stay->path, (struct written){ stay->name, stay->version });
+    struct image_reference image = image_reference_at(a, stay->path);
+    return (struct written){ image.package, image.version };
+}
+
+int64_t stay_version_id(struct meta_reader *r, struct arena *a, const struct content_stay *stay)
+{
+    struct written subject = stay->type ? stay_subject(a, stay) : (struct written){ 0 };
+
+    if (!subject.name || !subject.versions)
+        return 0;
+    const char *family = type_family(a, stay->type);
+    return downloaded_version_id(r, stay->repo_id, family, package_key(a, family, subject.name),
+                                 subject.versions);
 }
 
 static void on_stay(const struct content_stay *stay, void *arg)
@@ -100,15 +121,10 @@ static void on_stay(const struct content_stay *stay, void *arg)
     s->first_ms = MIN(s->first_ms, stay->from_ms);
     if (!stay->type || type_has_images(stay->type))
         return;
-    struct written subject =
-        package_of_file(a, stay->type, stay->path, (struct written){ stay->name, stay->version });
-    if (!subject.name || !subject.versions)
-        return;
-    const char *family = type_family(a, stay->type);
-    int64_t id = downloaded_version_id(f->reader, stay->repo_id, family, package_key(a, family, subject.name),
-                                       subject.versions);
+    int64_t id = stay_version_id(f->reader, a, stay);
     if (!id)
         return;
+    struct written subject = stay_subject(a, stay);
     struct download_label *label = label_get(s, id, file_item_new(a, repo, stay->type, stay->path, subject));
     label->periods = arena_grow(a, label->periods, label->period_count, sizeof *label->periods);
     label->periods[label->period_count++] = period_of(stay);

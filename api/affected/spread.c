@@ -7,8 +7,10 @@
  *      machine often installs with one token and publishes with another.
  *   4. suspect_follow reads each suspect's deeds. A deed that makes a credential exposes another suspect,
  *      which is then followed too.
+ *   5. If a suspect has uploaded the version's own content again, the downloaders of its copies are suspects
+ *      too, and steps 2 to 4 are repeated.
  *
- * Whoever has downloaded a suspect's release is not a suspect. Most of those releases are harmless, and one
+ * Whoever has downloaded any other release of a suspect is not a suspect. Most of those are harmless, and one
  * popular library would otherwise lead to every credential in the company. */
 #include "api/affected/spread.h"
 
@@ -42,6 +44,7 @@ struct spread *spread_new(struct affected *f, const struct principal *caller)
                               .runs = json_in(f->arena, json_object()),
                               .addresses = json_in(f->arena, json_object()),
                               .new_digests = json_in(f->arena, json_object()),
+                              .copied_digests = json_in(f->arena, json_object()),
                               .deed_keys = json_in(f->arena, json_object()),
                               .budget = AUDIT_ROWS_MAX,
                               .first_ms = INT64_MAX };
@@ -458,10 +461,38 @@ static bool is_copy(struct meta_reader *r, const struct deed *deed, const unsign
     return w.first_ms < deed->time_ms && (!w.own_ms || w.first_ms < w.own_ms);
 }
 
+struct origin_search {
+    const struct visit *visit;
+    bool is_found;
+};
+
+/* Clean versions can share a descriptor with the bad one, and a reused path has had clean content too. */
+static void on_origin(const struct content_stay *stay, void *arg)
+{
+    struct origin_search *search = arg;
+    const struct affected *f = search->visit->spread->affected;
+    struct arena *a = search->visit->scratch;
+
+    if (json_is_true(affected_asked_version(f, stay_version_id(f->reader, a, stay))) &&
+        file_identify(a, stay->type, stay->path).kind == FILE_CODE &&
+        !path_was_reused(f->reader, stay->repo_id, stay->path))
+        search->is_found = true;
+}
+
+/* True if the content is the code of a version that the question names. */
+static bool is_asked_code(const struct visit *v, const unsigned char sha256[32])
+{
+    struct origin_search search = { .visit = v };
+
+    content_stays_each(v->spread->affected->reader, sha256, on_origin, &search);
+    return search.is_found;
+}
+
 /* True if the deed has brought its content to the registry. A promoted release or an unchanged license is
  * somebody else's, and must stay. The content of the question itself is bad, whenever it came. */
-static bool is_new(const struct spread *s, const struct deed *deed)
+static bool is_new(const struct visit *v, const struct deed *deed)
 {
+    const struct spread *s = v->spread;
     struct meta_reader *r = s->affected->reader;
     unsigned char sha256[32];
 
@@ -469,6 +500,10 @@ static bool is_new(const struct spread *s, const struct deed *deed)
         return false;
     if (json_object_get(s->affected->digests, deed->digest))
         return true;
+    if (is_asked_code(v, sha256)) {
+        json_object_set_new(s->copied_digests, deed->digest, json_null());
+        return true;
+    }
     int64_t arrival_ms = content_arrival_ms(r, sha256); /* Layers have no stays. */
     return (!arrival_ms || arrival_ms >= deed->by->first_ms) && !is_copy(r, deed, sha256);
 }
@@ -493,7 +528,7 @@ static void deed_add(const struct visit *v)
     const char *subject = deed_subject(v, &deed);
     const char *key = arena_printf(v->scratch, "%s %s %s %s", suspect_key(v->scratch, deed.by->id), action,
                                    subject, deed.digest ? deed.digest : "");
-    if (deed.kind == DEED_RELEASE && deed.digest && is_new(s, &deed))
+    if (deed.kind == DEED_RELEASE && deed.digest && is_new(v, &deed))
         json_object_set_new(s->new_digests, deed.digest, json_null());
     if (json_object_get(s->deed_keys, key))
         return;
@@ -639,7 +674,7 @@ static void suspect_follow(struct spread *s, struct suspect *suspect)
 }
 
 /* A later suspect can expose an earlier one again, which is then followed once more. */
-void spread_follow(struct spread *s)
+static void suspects_follow(struct spread *s)
 {
     runs_follow(s);
     addresses_follow(s);
@@ -651,5 +686,32 @@ void spread_follow(struct spread *s)
                 has_followed = true;
             }
         }
+    }
+}
+
+static void on_copy_download(const struct download_record *d, void *copy_label, void *arg)
+{
+    const struct download_label *label = copy_label;
+    struct spread *s = arg;
+
+    if (!affected_asked_version(s->affected, label->version_id) && download_match(d, label).is_possible)
+        spread_download_add(s, d, label);
+}
+
+/* The downloaders of a copy are suspects too, and they can have copied other files of the question. */
+void spread_follow(struct spread *s)
+{
+    json_t *followed = json_in(s->arena, json_object());
+
+    suspects_follow(s);
+    while (json_object_size(s->copied_digests) > json_object_size(followed)) {
+        json_t *digests = json_in(s->arena, json_copy(s->copied_digests)), *unused;
+        const char *digest;
+
+        json_object_foreach (followed, digest, unused)
+            json_object_del(digests, digest);
+        json_object_update(followed, digests);
+        download_search_run(digest_downloads_find(s->affected, digests), on_copy_download, s);
+        suspects_follow(s);
     }
 }

@@ -585,6 +585,18 @@ def test_a_copy_of_a_release_that_somebody_else_published_after_the_exposure_is_
     assert [image.download(admin, "live", "app", "1").status, *statuses(admin, "/files/tool")] == [200, 200]
 
 
+def test_a_renamed_copy_of_the_worm_is_blocked_and_followed(admin):
+    put_repos(admin, "file", "files")
+    client, victim = infect(admin, robot(admin, "ci")), robot(admin, "victim")
+    upload(client, "/files/vendor/kit.tgz", client.repo("GET", f"/public/{WORM_FILE}").body)
+    assert statuses(victim, "/files/vendor/kit.tgz") == [200]
+    downloads(admin, "file:vendor/kit.tgz", 1)
+    release(victim, "second")
+
+    assert [item["name"] for item in admin_cli(admin.node).json(*CONTAIN)["credentials"]] == ["ci", "victim"]
+    assert [*statuses(admin, "/files/vendor/kit.tgz"), status_of(admin, "second")] == [403, 403]
+
+
 def test_a_mirrored_public_image_is_not_blocked(admin, make_node):
     kind, outside = Docker(), make_node().admin()
     make_repo(outside, "public")
