@@ -98,7 +98,9 @@ static void plan_print(struct cli *cli, const struct plan *plan)
         putchar('\n');
     }
     if (json_array_size(plan->releases) > 0) {
-        printf("Releases to block: %zu\n", json_array_size(plan->releases));
+        printf("Releases to block: %zu (each block covers the same bytes in every repository, proxies "
+               "included)\n",
+               json_array_size(plan->releases));
         releases_print(cli, plan->releases);
         putchar('\n');
     }

@@ -181,7 +181,9 @@ def test_nothing_changes_without_a_confirmation_or_a_second_time(admin):
     assert run(cli, *CONTAIN, "--campaign", "?" * 150)[0] == FAILED
     assert run(cli, "contain", WORM, "--reason", "two\nlines", "--yes")[0] == FAILED
     assert cli.at_terminal(*CONTAIN[:-1], typed="no\n")[0] == FAILED
-    assert "Releases to block: 1" in cli("contain", WORM, "--dry-run")
+    assert "Releases to block: 1 (each block covers the same bytes in every repository" in cli(
+        "contain", WORM, "--dry-run"
+    )
     assert changes() == [0, 0]
 
     done = json.loads(cli("contain", "--from", "-", *CONTAIN[2:], "--json", stdin=WORM + "\n"))
