@@ -15,7 +15,6 @@
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
-#include "pantera/parse/span.h"
 #include "pantera/registry/denied.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/task.h"
@@ -66,12 +65,40 @@ static json_t *advisory_json(const char *name, const json_t *finding)
                      "sources", "name", "OSV", "remoteId", id);
 }
 
+/* Metadata can have abridged advisories, which Composer's audit rejects. Each of them gives way to the full
+ * one with its ID, or is completed. */
+static void abridged_replace(const char *package, json_t *advisories)
+{
+    json_t *all = json_copy(advisories), *full_ids = json_object(), *advisory;
+    size_t i;
+
+    json_array_foreach (all, i, advisory)
+        if (json_string_at(advisory, "title"))
+            json_object_set_new(full_ids, json_get_text(advisory, "advisoryId"), json_true());
+    json_array_clear(advisories);
+    json_array_foreach (all, i, advisory) {
+        const char *id = json_get_text(advisory, "advisoryId");
+        if (!json_string_at(advisory, "title")) {
+            if (json_object_get(full_ids, id))
+                continue;
+            json_object_update_missing_new(advisory,
+                                           json_pack("{s:s, s:s, s:[], s:s}", "packageName", package, "title",
+                                                     id, "sources", "reportedAt", "1970-01-01 00:00:00"));
+        }
+        json_array_append(advisories, advisory);
+    }
+    json_decref(full_ids);
+    json_decref(all);
+}
+
 static void findings_merge(struct arena *a, json_t *answer, json_t *ours)
 {
     json_t *advisories = audit_object_at(answer, "advisories"), *findings, *finding;
     const char *name;
     size_t i;
 
+    json_object_foreach (advisories, name, findings)
+        abridged_replace(name, findings);
     json_object_foreach (ours, name, findings)
         json_array_foreach (findings, i, finding)
             if (!finding_is_within(finding, json_object_get(advisories, name), "php", "affectedVersions"))
@@ -88,32 +115,20 @@ struct gather_task {
 static void gather_later(struct http_request *req);
 static void audit_forward(struct http_request *req, struct audit *audit);
 
-/* An upstream with an API has only abridged advisories in its metadata, which Composer's audit rejects. */
-static bool is_abridged(struct span advisories)
-{
-    struct span_walk items = span_items(advisories);
-    struct span first;
-
-    return span_next_item(&items, &first) && !span_get(first, "title").at;
-}
-
 static void on_metadata(struct http_request *req, enum err e, const struct why *why, const char *data,
                         size_t size, void *arg)
 {
     struct audit *audit = arg;
     const char *name = audit->found->names[audit->next++];
-    struct span list = { 0 }, metadata;
 
     if (e != OK &&
         (e != ERR_NOT_FOUND || why_cause(why) == CAUSE_MEMBER_SILENT || why_cause(why) == CAUSE_NOT_APPROVED))
         audit_merger_add_failure(audit->merger);
     if (e != OK && e != ERR_NOT_FOUND && e != ERR_FORBIDDEN)
         audit->gather_err = e;
-    if (e == OK && span_read(data, size, &metadata))
-        list = span_get(metadata, "security-advisories");
-    if (list.at && !(audit->apis && is_abridged(list)))
-        strbuf_printf(&audit->gathered, "%s\"%s\":%.*s", audit->gathered.length ? "," : "", name,
-                      (int)list.size, list.at);
+    if (e == OK && size > strlen("[]"))
+        strbuf_printf(&audit->gathered, "%s\"%s\":%.*s", audit->gathered.length ? "," : "", name, (int)size,
+                      data);
     gather_later(req);
 }
 
@@ -124,7 +139,7 @@ static void gather_next(struct http_request *req, struct audit *audit)
     while (audit->next < audit->found->count && audit->found->private[audit->next])
         audit->next++;
     if (repo && audit->next < audit->found->count) {
-        const struct document d = php_metadata_of(&req->arena, audit->found->names[audit->next], false);
+        const struct document d = php_advisories_of(&req->arena, audit->found->names[audit->next]);
         registry_document_read(req, repo, &d, on_metadata, audit);
         return;
     }

@@ -71,6 +71,21 @@ struct document php_metadata_of(struct arena *a, const char *package, bool dev)
                               .link = &php_metadata_link };
 }
 
+struct document php_advisories_of(struct arena *a, const char *package)
+{
+    static const struct document_kind advisories = { .name = "php-advisories",
+                                                     .limit = MIB(64),
+                                                     .hosted = package_hosted,
+                                                     .compose = php_advisories_compose,
+                                                     .parts = php_parts,
+                                                     .content = &metadata };
+    struct document d = php_metadata_of(a, package, false);
+
+    d.version_list = arena_memdup(a, &d, sizeof d);
+    d.kind = &advisories;
+    return d;
+}
+
 /* "VENDOR/NAME.json" or "VENDOR/NAME~dev.json" */
 static void metadata_get(struct http_request *req, const struct repo *repo, const char *const *values)
 {

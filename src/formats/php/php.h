@@ -57,12 +57,17 @@ extern const struct document php_offers;
 extern const struct document php_summary; /* the names on the filter lists */
 /* `offers` NULL: the upstreams can't be asked now. Then the API is announced, so that an audit fails. */
 void php_root_add_warnings(json_t *root, const json_t *offers, const char *base);
+/* Writes an array of the advisories in the metadata of a package. */
+enum err php_advisories_compose(const struct document_request *q, const struct document_source *sources,
+                                unsigned count, struct buf *ret, struct document_answer *answer,
+                                struct why *why);
 /* package_compose, and the upstreams' warnings about the package. */
 enum err php_metadata_compose(const struct document_request *q, const struct document_source *sources,
                               unsigned count, struct buf *ret, struct document_answer *answer,
                               struct why *why);
 
 /* --- php.c --- */
+struct document php_advisories_of(struct arena *a, const char *package); /* see php_advisories_compose */
 struct document php_metadata_of(struct arena *a, const char *package, bool dev);
 
 /* --- audit.c --- */

@@ -6,6 +6,7 @@
  *   php_offers              sums up the roots of all upstreams; php.h lists its fields
  *   php_root_add_warnings   announces these offers in our own root
  *   php_summary             passes on an upstream's summary of its filter lists
+ *   php_advisories_compose  lists the upstreams' advisories of a package, for an audit
  *   php_metadata_compose    adds the upstreams' entries to the metadata of a package */
 #include <string.h>
 
@@ -129,6 +130,24 @@ static void entries_add(json_t *object, const char *name, json_t *entries)
     if (!json_object_get(object, name))
         json_object_set_new(object, name, json_array());
     json_array_extend(json_object_get(object, name), entries);
+}
+
+/* A lock file can have a version that no index lists any more, so the policy does not matter here. PHP writes
+ * an array with gaps as an object. */
+enum err php_advisories_compose(const struct document_request *q, const struct document_source *sources,
+                                unsigned count, struct buf *ret, struct document_answer *answer,
+                                struct why *why)
+{
+    json_t *all = json_in(q->arena, json_array()), *advisory;
+    const char *key;
+
+    for (unsigned i = 0; i < count; i++) {
+        json_t *listed = member_of(q->arena, &sources[i], ADVISORIES);
+        json_array_extend(all, listed);
+        json_object_foreach (listed, key, advisory)
+            json_array_append(all, advisory);
+    }
+    return json_write(ret, all, 0);
 }
 
 enum err php_metadata_compose(const struct document_request *q, const struct document_source *sources,

@@ -117,7 +117,14 @@ def test_an_audit_joins_an_api_and_the_advisories_in_metadata(bench):
         bench.offer(f"{folder}/{name}.json", {
             "packages": {name: [entry(bench, "1.0.0") | {"name": name}]}, "security-advisories": [listed]})
     group = bench.repository("php-group", members=[bench.proxy("php", "/a"), bench.proxy("php", "/b")])
-    assert audit(bench, group, *full).json() == {"advisories": {name: [full[name]] for name in full}}
+    expected = {"advisories": {name: [full[name]] for name in full}}
+    assert audit(bench, group, *full).json() == expected
+    bench.block(format="php", package="other/lib")
+    assert audit(bench, group, *full).json() == expected
+
+    bench.offer("a/api", {"advisories": []})
+    (completed,) = audit(bench, group, NAME).json()["advisories"][NAME]
+    assert completed.keys() >= ADVISORY.keys() and completed.items() >= abridged.items()
 
 
 def test_an_audit_reaches_upstream_without_private_names(bench, api):
