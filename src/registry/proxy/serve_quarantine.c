@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lets a download notice an upstream's quarantine (quarantine.h). Only the package's index reports that, and
- * a build with a lock file never requests it. So the download opens the members' expired indexes first, as a
- * request for them would. It does not wait for a silent upstream, and never fails because of an index. */
+ * a build with a lock file never requests it. So the download first refreshes the members' expired
+ * indexes. It does not wait for a silent upstream, and never fails because of an index. */
 #include <stdlib.h>
 
 #include "pantera/http/record.h"
 #include "pantera/meta/repositories/settings.h"
+#include "pantera/reply/explain.h"
 #include "src/registry/index/source.h"
 #include "src/registry/proxy/flying.h"
 #include "src/registry/proxy/quarantine.h"
@@ -65,6 +66,8 @@ bool serve_watch_quarantines(struct serve *s, const struct repo *repo)
 {
     const struct repo *asked = NULL;
     struct watch *w = NULL;
+    /* A lock check has a deadline of its own, after which it reports the version as unchecked. */
+    bool is_patient = s->req->explanation && s->req->explanation->trusts_index;
 
     if (!s->want.index || !repo_has_quarantines(repo))
         return false;
@@ -76,7 +79,8 @@ bool serve_watch_quarantines(struct serve *s, const struct repo *repo)
             w = watch_new(s->want.index);
         w->pending++;
         asked = proxy;
-        (void)source_open(s->worker, proxy, &w->index, auth_caller_id(s->req), on_opened, w);
+        (void)source_open_at(s->worker, proxy, &w->index, NULL, is_patient, auth_caller_id(s->req), on_opened,
+                             w);
     }
     if (!w)
         return false;
@@ -84,8 +88,9 @@ bool serve_watch_quarantines(struct serve *s, const struct repo *repo)
     if (waits) {
         w->question = serve_question_new(s);
         record_wait(s->req, WAIT_UPSTREAM);
-        serve_resume_unless_answered(s, asked);
     }
+    if (waits && !is_patient)
+        serve_resume_unless_answered(s, asked);
     pending_end(w);
     return waits;
 }

@@ -79,12 +79,11 @@ def test_a_lock_check_and_a_hanging_upstream(make_bench, tmp_path):
 
     offer_project(bench, "pypi", "quarantined")
     wait_until("the end of all fetches", lambda: figure_of(bench.admin, "pantera_proxy_flights") == 0)
-    clock.set("+1h")
+    clock.set("+11m")  # A request for the page would still get the expired copy.
     bench.sign_in()
     entry = {"format": "pypi", "package": "lib", "version": "1.0", "file": WHEEL.rpartition("/")[2]}
     question = {"repositories": [proxy], "versions": [entry]}
-    holds_at_once(
-        lambda: bench.admin.must("POST", "/locks/check", question)["items"][0]["verdict"] == "rejected")
+    assert bench.admin.must("POST", "/locks/check", question)["items"][0]["verdict"] == "rejected"
 
     clock.set("+2h")
     bench.sign_in()
