@@ -6,7 +6,7 @@
  * key. links_need collects the keys that the version offers, and looks for a user that stays.
  *
  * The answer comes from the files themselves, so it also covers what older releases have stored. They are
- * only read if a version that offers something is about to go. Then the linking files of all hosted
+ * read several at a time. If a version that offers something is about to go, the linking files of all hosted
  * repositories of the family count, because a group can join them. The process remembers what it has read.
  *
  * A file that cannot be understood might need anything. While it stays, everything that offers a key stays
@@ -21,11 +21,11 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/repositories/repository.h"
-#include "src/jobs/retention/verdict.h"
+#include "src/jobs/retention/reads.h"
 
 #define LINKING_FILE_MAX MIB(16) /* a larger file is not what its name says */
 #define ANY_KEY "?"              /* needed by the files that cannot be understood */
-enum { REMEMBERED_MAX = 200000 };
+enum { REMEMBERED_MAX = 200000, RECENT_MAX = 1024, BATCH_FILES = 16 * TRANSFERS };
 
 /* --- the links of one file: {"needs": [key], "offers": [key], "problem"?: text} --- */
 
@@ -34,60 +34,174 @@ static struct {
     json_t *texts; /* by object and path. Objects never change, so nothing here becomes wrong */
 } remembered = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
-static json_t *recall(const char *key)
+struct linking_file {
+    struct stored_read read;
+    const char *memory_key;
+    json_t *links;    /* NULL: not read yet */
+    bool is_optional; /* it is only read ahead, so a failure does not matter */
+};
+
+struct batch { /* of files that are read together */
+    struct judge *judge;
+    struct arena *arena;
+    struct linking_file files[BATCH_FILES];
+    unsigned count;
+};
+
+/* Returns a new reference, or NULL. */
+static json_t *recall(const struct judge *j, const char *key)
 {
+    json_t *links = json_incref(json_object_get(j->recent_links, key));
+
+    if (links)
+        return links;
     pthread_mutex_lock(&remembered.lock);
     const char *text = json_string_value(json_object_get(remembered.texts, key));
-    json_t *links = text ? json_loads(text, 0, NULL) : NULL;
+    links = text ? json_loads(text, 0, NULL) : NULL;
     pthread_mutex_unlock(&remembered.lock);
     return links;
 }
 
-static void remember(const char *key, const char *text)
+/* When the process remembers no more files, the judge keeps the latest ones, so that reading ahead still
+ * helps. */
+static void remember(struct batch *b, const struct linking_file *file)
 {
+    const char *text = json_text(b->arena, json_incref(file->links));
+    json_t *recent = b->judge->recent_links;
+
     pthread_mutex_lock(&remembered.lock);
     if (!remembered.texts)
         remembered.texts = json_object();
-    if (json_object_size(remembered.texts) < cache_limit(REMEMBERED_MAX))
-        json_object_set_new_nocheck(remembered.texts, key, json_string(text));
+    bool has_room = json_object_size(remembered.texts) < cache_limit(REMEMBERED_MAX);
+    if (has_room)
+        json_object_set_new_nocheck(remembered.texts, file->memory_key, json_string(text));
     pthread_mutex_unlock(&remembered.lock);
+    if (has_room)
+        return;
+    if (json_object_size(recent) == RECENT_MAX)
+        json_object_del(recent, json_object_iter_key(json_object_iter(recent)));
+    json_object_set_nocheck(recent, file->memory_key, file->links);
 }
 
-/* A file that is too large is given to the format as an empty one. */
-static enum err links_parse(struct judge *j, struct arena *a, const char *path, const struct buf *text,
-                            bool too_large, json_t *links, struct why *why)
+static bool is_too_large(const struct linking_file *file)
 {
+    return file->read.size > (int64_t)LINKING_FILE_MAX;
+}
+
+/* Sets the file's links. A file that is too large is given to the format as an empty one. */
+static enum err links_parse(struct batch *b, struct linking_file *file, const struct buf *text,
+                            struct why *why)
+{
+    json_t *links = json_in(b->arena, json_pack("{s:[], s:[]}", "needs", "offers"));
     json_t *needs = json_object_get(links, "needs");
     struct why cause = { "" };
+    struct arena a;
 
+    arena_init(&a);
     budget_begin_waiting(text->length);
-    enum err e = j->model->links(a, path, text->length ? text->data : "", text->length, needs,
-                                 json_object_get(links, "offers"), &cause);
+    enum err e = b->judge->model->links(&a, file->read.path, text->length ? text->data : "", text->length,
+                                        needs, json_object_get(links, "offers"), &cause);
     if (e) {
-        const char *problem = too_large ? "it is larger than 16 MiB" : why_text(&cause, e);
+        const char *problem = is_too_large(file) ? "it is larger than 16 MiB" : why_text(&cause, e);
         json_object_set_new(links, "problem", json_text_foreign(problem, strlen(problem)));
         json_array_append_new(needs, json_string(ANY_KEY));
     }
-    return budget_end(OK, path, why);
+    e = budget_end(OK, file->read.path, why);
+    arena_release(&a);
+    if (e != OK)
+        return e;
+    file->links = links;
+    remember(b, file);
+    return OK;
 }
 
-/* *ret is the arena's. */
+/* --- reading, several files at a time --- */
+
+static struct batch *batch_new(struct judge *j, struct arena *a)
+{
+    struct batch *b = arena_alloc(a, sizeof *b);
+
+    b->judge = j;
+    b->arena = a;
+    return b;
+}
+
+/* The result has its links if they are remembered. It borrows the strings of the arguments. */
+static struct linking_file linking_file_of(const struct judge *j, struct arena *a, const char *path,
+                                           const struct artifact_row *row)
+{
+    const char *key = arena_printf(a, "%s %s", row->key, path);
+
+    return (struct linking_file){ .read = { path, row->store, row->key, row->size },
+                                  .memory_key = key,
+                                  .links = json_in(a, recall(j, key)) };
+}
+
+static enum err on_read(void *batch, const struct stored_read *read, enum err e, const struct buf *content,
+                        struct why *why)
+{
+    struct linking_file *file = read->arg;
+
+    e = e == OK ? links_parse(batch, file, content, why) : read_fail(read->path, e, why);
+    return file->is_optional ? OK : e;
+}
+
+/* OK: all files have their links, except perhaps the optional ones, which must come last. */
+static enum err batch_read(struct batch *b, struct why *why)
+{
+    struct reads *all = reads_begin(b->judge, b->arena, on_read, b);
+    enum err e = OK;
+
+    for (unsigned i = 0; i < b->count && e == OK; i++) {
+        struct linking_file *file = &b->files[i];
+        if (file->links)
+            continue;
+        file->read.arg = file;
+        if (is_too_large(file))
+            e = links_parse(b, file, &(struct buf){ 0 }, why);
+        else
+            e = reads_add(all, &file->read, why);
+        if (file->is_optional && e != ERR_CANCELED)
+            e = OK;
+    }
+    enum err last = reads_end(all, why);
+    return last == OK ? e : last;
+}
+
+/* Returns false when the batch has as many files as can be read at once. */
+static bool read_ahead_add(const char *path, void *batch)
+{
+    struct batch *b = batch;
+    struct artifact_row row;
+
+    if (!text_has_suffix(path, b->judge->model->linking) || strcmp(path, b->files[0].read.path) == 0 ||
+        !judge_file_get(b->judge, b->arena, path, &row))
+        return true;
+    struct linking_file file = linking_file_of(b->judge, b->arena, arena_strdup(b->arena, path), &row);
+    file.is_optional = true;
+    if (!file.links)
+        b->files[b->count++] = file;
+    return b->count < TRANSFERS;
+}
+
+/* Gets the links of a file of the judged repository, in the arena. Versions are judged one at a time, so a
+ * read takes along the files that are likely to be next. */
 static enum err links_of(struct judge *j, struct arena *a, const char *path, const struct artifact_row *row,
                          json_t **ret, struct why *why)
 {
-    const char *key = arena_printf(a, "%s %s", row->key, path);
-    bool too_large = row->size > (int64_t)LINKING_FILE_MAX;
-    struct buf text = { 0 };
+    const struct linking_file file = linking_file_of(j, a, path, row);
+    struct arena scratch;
 
-    if ((*ret = json_in(a, recall(key))))
+    *ret = file.links;
+    if (file.links)
         return OK;
-    *ret = json_in(a, json_pack("{s:[], s:[]}", "needs", "offers"));
-    enum err e = too_large ? OK : judge_read(j, path, row, &text, why);
-    if (!e)
-        e = links_parse(j, a, path, &text, too_large, *ret, why);
-    buf_free(&text);
-    if (!e)
-        remember(key, json_text(a, json_incref(*ret)));
+    arena_init(&scratch);
+    struct batch *b = batch_new(j, &scratch);
+    b->files[b->count++] = file;
+    retention_files_following(j->job->worker.reader, j->rules->repo_id, row->name, path, read_ahead_add, b);
+    enum err e = batch_read(b, why);
+    *ret = json_in(a, json_incref(b->files[0].links));
+    arena_release(&scratch);
     return e;
 }
 
@@ -118,27 +232,47 @@ static void source_add(const char *name, const char *type, void *arg)
     index->sources[index->count++] = (struct source){ .id = row.id, .name = arena_strdup(&j->arena, name) };
 }
 
-static enum err user_add(struct judge *j, const struct source *s, const char *path, struct why *why)
+static void user_add(struct judge *j, const struct source *s, const struct linking_file *file)
 {
-    json_t *links = NULL, *key;
-    struct artifact_row row;
-    struct arena a;
-    enum err e = OK;
+    const char *path = file->read.path;
+    json_t *key;
     size_t i;
 
-    arena_init(&a);
-    if (artifact_get(j->job->worker.reader, &a, s->id, path, &row) == OK)
-        e = links_of(j, &a, path, &row, &links, why);
-    json_array_foreach (e ? NULL : json_object_get(links, "needs"), i, key) {
+    json_array_foreach (json_object_get(file->links, "needs"), i, key) {
         json_t *users = json_object_get(j->links->users, json_string_value(key));
         if (!users)
             json_object_set_new(j->links->users, json_string_value(key), users = json_array());
         json_t *doubt = strcmp(json_string_value(key), ANY_KEY) != 0
                             ? NULL
                             : json_sprintf("cannot read '%s' in repository '%s'; replace or delete it: %s",
-                                           path, s->name, json_get_text(links, "problem"));
+                                           path, s->name, json_get_text(file->links, "problem"));
         json_array_append_new(users, json_pack("[I, s, o*]", (json_int_t)s->id, path, doubt));
     }
+}
+
+/* Adds the repository's next files to the index, or none of them after an error. Sets *ret_is_done if no
+ * file is left. */
+static enum err source_advance(struct judge *j, struct source *s, bool *ret_is_done, struct why *why)
+{
+    struct meta_reader *reader = j->job->worker.reader;
+    struct retention_cursor next = s->read;
+    struct artifact_row row;
+    struct arena a;
+
+    *ret_is_done = !retention_next(reader, &j->arena, s->id, j->model->linking, &next);
+    if (*ret_is_done)
+        return OK;
+    arena_init(&a);
+    struct batch *b = batch_new(j, &a);
+    do {
+        if (artifact_get(reader, &a, s->id, next.path, &row) == OK)
+            b->files[b->count++] = linking_file_of(j, &a, next.path, &row);
+    } while (b->count < BATCH_FILES && retention_next(reader, &j->arena, s->id, j->model->linking, &next));
+    enum err e = batch_read(b, why);
+    for (unsigned i = 0; e == OK && i < b->count; i++)
+        user_add(j, s, &b->files[i]);
+    if (e == OK)
+        s->read = next;
     arena_release(&a);
     return e;
 }
@@ -146,21 +280,16 @@ static enum err user_add(struct judge *j, const struct source *s, const char *pa
 /* Adds the files that have arrived since the last call. */
 static enum err index_update(struct judge *j, struct why *why)
 {
-    struct meta_reader *reader = j->job->worker.reader;
     enum err e = OK;
 
     if (!j->links) {
         j->links = arena_alloc(&j->arena, sizeof *j->links);
         j->links->users = json_in(&j->arena, json_object());
-        repository_each(reader, NULL, NULL, source_add, j);
+        repository_each(j->job->worker.reader, NULL, NULL, source_add, j);
     }
-    for (unsigned i = 0; i < j->links->count && !e; i++) {
-        struct source *s = &j->links->sources[i];
-        struct retention_cursor next = s->read;
-        while (!e && retention_next(reader, &j->arena, s->id, j->model->linking, &next))
-            if (!(e = user_add(j, s, next.path, why)))
-                s->read = next;
-    }
+    for (unsigned i = 0; i < j->links->count; i++)
+        for (bool is_done = false; e == OK && !is_done;)
+            e = source_advance(j, &j->links->sources[i], &is_done, why);
     return e;
 }
 

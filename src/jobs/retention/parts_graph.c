@@ -4,11 +4,11 @@
  * still finds its layers. */
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "src/jobs/retention/parts_plan.h"
+#include "src/jobs/retention/reads.h"
 
 #define PART_SIZE_MAX MIB(4)
 
@@ -160,94 +160,68 @@ static void needs_link(struct parts_plan *plan, struct part_node *node, const st
         own_add(plan, node, parts_graph_find(plan, needs->own_paths[i]));
 }
 
-static enum err content_link(struct parts_plan *plan, struct part_node *node, int fd, struct why *why)
+static enum err content_link(struct parts_plan *plan, struct part_node *node, const struct buf *content,
+                             struct why *why)
 {
     struct format_needs needs = { 0 };
-    struct buf content;
     struct arena a;
+    enum err e = OK;
 
     arena_init(&a);
-    buf_init(&content, PART_SIZE_MAX);
-    enum err e = look_read(fd, &content, why);
-    if (e == OK && !(plan->judge->format->needs)(&a, node->part.path, content.data, content.length, &needs))
+    if (!(plan->judge->format->needs)(&a, node->part.path, content->data, content->length, &needs))
         e = fail(why, ERR_BAD_REQUEST, "it is damaged");
     needs_link(plan, node, &needs);
     subject_set(plan, node, needs.belongs_to);
     node->list = arena_strdup_or_null(plan->arena, needs.list);
-    buf_free(&content);
     arena_release(&a);
     return e;
 }
 
 /* --- reading, several parts at a time --- */
 
-static enum err unreadable(const struct part_node *node, enum err e, struct why *why)
-{
-    struct why cause = *why;
-
-    return fail(why, e, "cannot read '%.200s': %.200s", node->part.path, why_text(&cause, e));
-}
-
 /* A mark protects nothing, so one that cannot be read must not keep the other parts. */
-static enum err on_read(struct transfers *all, const struct transfer *t, enum err e, struct why *why)
+static enum err on_read(void *plan, const struct stored_read *file, enum err e, const struct buf *content,
+                        struct why *why)
 {
-    struct part_node *node = t->arg;
+    struct part_node *node = file->arg;
 
     if (e == OK)
-        e = content_link(all->arg, node, t->to_fd, why);
-    close(t->to_fd);
+        e = content_link(plan, node, content, why);
     if (e == OK || (node->is_gone && (err_is_loss(e) || e == ERR_BAD_REQUEST)))
         return OK;
-    return unreadable(node, e, why);
+    return read_fail(file->path, e, why);
 }
 
-static enum err read_start(struct transfers *all, struct part_node *node, struct why *why)
+static enum err read_start(struct parts_plan *plan, struct reads *all, struct part_node *node,
+                           struct why *why)
 {
-    struct judge *j = ((struct parts_plan *)all->arg)->judge;
-    bool changes_store = !j->store || strcmp(j->store_name, node->part.store) != 0;
-    enum err e = changes_store ? transfers_end(all, why) : OK;
+    const struct retention_part *part = &node->part;
 
-    if (e != OK)
-        return e;
-    e = node->part.size > (int64_t)PART_SIZE_MAX ? ERR_TOO_BIG : judge_open(j, node->part.store, why);
-    if (e != OK)
-        return unreadable(node, e, why);
-    struct transfer t = TRANSFER_INIT;
-    t.from = j->store;
-    t.size = node->part.size;
-    t.arg = node;
-    snprintf(t.from_key, sizeof t.from_key, "%s", node->part.key);
-    t.to_fd = memory_file(why);
-    if (t.to_fd < 0)
-        return unreadable(node, ERR_IO, why);
-    e = transfers_add(all, &t, why);
-    if (e != OK)
-        close(t.to_fd);
-    return e;
+    if (part->size > (int64_t)PART_SIZE_MAX)
+        return read_fail(part->path, ERR_TOO_BIG, why);
+    struct stored_read *file = arena_alloc(plan->arena, sizeof *file);
+    *file = (struct stored_read){ part->path, part->store, part->key, part->size, node };
+    return reads_add(all, file, why);
 }
 
 enum err parts_graph_link(struct parts_plan *plan, struct why *why)
 {
-    struct transfers *all = arena_alloc(plan->arena, sizeof *all);
     enum err e = OK;
 
-    all->job = plan->judge->job;
-    all->ended = on_read;
-    all->arg = plan;
     names_link(plan);
-    for (unsigned i = 0; i < plan->count;
-         i++) { /* before the transfers, because it can change the open store */
+    for (unsigned i = 0; i < plan->count; i++) {
         struct part_node *node = &plan->nodes[i];
         if (node->part.version)
             subject_set(plan, node, judge_belongs_to(plan->judge, plan->arena, node->part.path));
     }
+    struct reads *all = reads_begin(plan->judge, plan->arena, on_read, plan);
     for (unsigned i = 0; i < plan->count && e == OK; i++) {
         struct part_node *node = &plan->nodes[i];
         if (!node->part.version && !node->part.hidden)
-            e = read_start(all, node, why);
-        if (e == OK)
+            e = read_start(plan, all, node, why);
+        else
             e = judge_step(plan->judge, why);
     }
-    enum err last = transfers_end(all, why);
+    enum err last = reads_end(all, why);
     return last == OK ? e : last;
 }

@@ -71,6 +71,7 @@ struct judge { /* of one repository */
     const char *store_name;
     json_t *doomed; /* {package: {path: true}}: what would go if no other package needed it */
     struct link_index *links;
+    json_t *recent_links; /* see links.c */
     struct folder_index *folders;
     json_t *arrivals; /* {version's key: serial of its newest file}, for the files since judge_init */
     int64_t arrivals_serial;

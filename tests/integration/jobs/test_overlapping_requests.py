@@ -1,0 +1,111 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Jobs that need many files from a bucket or an upstream request several at a time."""
+import contextlib
+import json
+import threading
+from urllib.parse import quote
+
+import pytest
+
+from backups import put_storage
+from oci import push_image
+from slow_bucket import SlowBucket
+
+READS_AT_ONCE = 16
+PARENT = "<parent><groupId>org.example</groupId><artifactId>base</artifactId><version>1</version></parent>"
+
+
+class Crowd:
+    """Stands in for a mock's gate, and holds requests until `size` of them are waiting. The node's background
+    work reads new files too, but only a few at a time."""
+
+    def __init__(self, size):
+        self.size, self.waiting = size, 0
+        self.lock, self.released, self.has_gathered = threading.Lock(), threading.Event(), False
+
+    def wait(self, *_):
+        with self.lock:
+            if self.released.is_set():
+                return
+            self.waiting += 1
+            if self.waiting == self.size:
+                self.has_gathered = True
+                self.released.set()
+        self.released.wait(15)
+        self.released.set()
+
+
+@pytest.fixture(name="bucket")
+def bucket_fixture():
+    with contextlib.closing(SlowBucket()) as made:
+        yield made
+
+
+def admin_with(make_node, bucket, kind):
+    """The node has the repository `libs` in the bucket, and no local copies of the bucket's files."""
+    admin = make_node({"cache": {"bytes": 0}}).admin()
+    put_storage(admin, "bucket", bucket.storage())
+    admin.must("PUT", "/repositories/libs", {"repo": {"type": kind, "storage": "bucket"}})
+    return admin
+
+
+def put_pom(admin, artifact, version, inside=""):
+    path = f"org/example/{artifact}/{version}/{artifact}-{version}.pom"
+    admin.put(f"/libs/{path}", f"<project><name>{path}</name>{inside}</project>".encode())
+    admin.put(f"/libs/{path.removesuffix('.pom')}.jar", b"jar")
+    return path
+
+
+def preview(admin):
+    rules = quote(json.dumps([{"keep_versions": 1}]))
+    return admin.must("GET", f"/repositories/libs/retention?kept=spared&rules={rules}")
+
+
+def doomed_poms(admin):
+    return {row["path"].replace(".jar", ".pom") for row in preview(admin)["items"]}
+
+
+def test_retention_reads_the_poms_of_several_packages_together(make_node, bucket):
+    admin = admin_with(make_node, bucket, "maven")
+    old = [put_pom(admin, f"lib{n}", "1") for n in range(20)]
+    for n in range(20):
+        put_pom(admin, f"lib{n}", "2")
+    bucket.gate = Crowd(READS_AT_ONCE)
+    assert doomed_poms(admin) == set(old)
+    assert bucket.gate.has_gathered
+
+
+def test_retention_reads_the_possible_children_of_a_parent_together(make_node, bucket):
+    admin = admin_with(make_node, bucket, "maven")
+    parents = [put_pom(admin, "base", version, "<packaging>pom</packaging>") for version in "12"]
+    assert doomed_poms(admin) == {parents[0]}  # From now on, the node remembers the parent.
+    for n in range(READS_AT_ONCE):
+        put_pom(admin, f"app{n}", "1")
+    child = put_pom(admin, "app", "1", PARENT)
+    bucket.gate = Crowd(READS_AT_ONCE)
+    assert [row["reason"] for row in preview(admin)["kept"]] == [f"{child} needs it"]
+    assert bucket.gate.has_gathered
+
+
+def test_reading_ahead_saves_later_reads_and_may_fail(make_node, bucket):
+    def lose(path):
+        (key,) = [key for key, content in bucket.objects.copy().items() if path.encode() in content]
+        del bucket.objects[key]
+
+    admin = admin_with(make_node, bucket, "maven")
+    old, _, ahead = put_pom(admin, "app", "1"), put_pom(admin, "app", "2"), put_pom(admin, "lib", "1")
+    lose(put_pom(admin, "tool", "1"))
+    assert doomed_poms(admin) == {old}
+    lose(ahead)
+    for artifact in "lib", "tool":
+        put_pom(admin, artifact, "2")
+    assert doomed_poms(admin) == {old, ahead}
+
+
+def test_retention_reads_the_manifests_of_an_image_together(make_node, bucket):
+    admin = admin_with(make_node, bucket, "docker")
+    for n in range(READS_AT_ONCE):
+        push_image(admin, "libs/app", f"build-{n}", b"layer %d" % n)
+    bucket.gate = Crowd(READS_AT_ONCE)
+    preview(admin)
+    assert bucket.gate.has_gathered
