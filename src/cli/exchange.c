@@ -27,6 +27,8 @@ static void on_done(struct client_request *request)
     struct exchange *exchange = container_of(request, struct exchange, request);
 
     exchange->retry_after_ms = (unsigned)client_pause_ms(request, CLI_PAUSE_MOST_MS);
+    exchange->err = request->err;
+    exchange->why = request->why;
     exchange->read_headers(exchange);
     exchange->done = true;
 }
@@ -45,25 +47,54 @@ static bool response_discard(struct exchange *exchange)
     return true;
 }
 
+static void attempt_start(struct cli *cli, struct exchange *exchange)
+{
+    exchange->request = exchange->unsent;
+    exchange->done = false;
+    exchange->err = client_submit(cli->client, &exchange->request, &exchange->why);
+    exchange->is_due = exchange->err == OK;
+}
+
+/* Waits for the attempt's end. Returns the pause before the next attempt, or 0 if this one was the last. */
+static unsigned attempt_await(struct cli *cli, struct exchange *exchange, unsigned retry)
+{
+    unsigned backoff_ms = exchange_backoff_ms(retry);
+
+    loop_run_until(&cli->loop, &exchange->done);
+    exchange->is_due =
+        retry < exchange->retries && failed_temporarily(&exchange->request) && response_discard(exchange);
+    if (!exchange->is_due)
+        return 0;
+    return exchange->retry_after_ms > backoff_ms ? exchange->retry_after_ms : backoff_ms;
+}
+
+void exchanges_run(struct cli *cli, struct exchange *const *list, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        list[i]->unsent = list[i]->request;
+        list[i]->unsent.on_data = on_data;
+        list[i]->unsent.on_done = on_done;
+        list[i]->is_due = true;
+    }
+    for (unsigned retry = 0;; retry++) {
+        unsigned longest_pause_ms = 0;
+        for (size_t i = 0; i < count; i++)
+            if (list[i]->is_due)
+                attempt_start(cli, list[i]);
+        for (size_t i = 0; i < count; i++) {
+            unsigned pause_ms = list[i]->is_due ? attempt_await(cli, list[i], retry) : 0;
+            if (pause_ms > longest_pause_ms)
+                longest_pause_ms = pause_ms;
+        }
+        if (longest_pause_ms == 0)
+            return;
+        cli_pause(cli, longest_pause_ms);
+    }
+}
+
 enum err exchange_run(struct cli *cli, struct exchange *exchange, struct why *why)
 {
-    struct client_request unsent = exchange->request;
-
-    unsent.on_data = on_data;
-    unsent.on_done = on_done;
-    for (unsigned retry = 0;; retry++) {
-        exchange->request = unsent;
-        exchange->done = false;
-        enum err e = client_submit(cli->client, &exchange->request, why);
-        if (e != OK)
-            return e;
-        loop_run_until(&cli->loop, &exchange->done);
-        if (retry == exchange->retries || !failed_temporarily(&exchange->request) ||
-            !response_discard(exchange))
-            break;
-        unsigned backoff_ms = exchange_backoff_ms(retry);
-        cli_pause(cli, exchange->retry_after_ms > backoff_ms ? exchange->retry_after_ms : backoff_ms);
-    }
-    *why = exchange->request.why;
-    return exchange->request.err;
+    exchanges_run(cli, &exchange, 1);
+    *why = exchange->why;
+    return exchange->err;
 }

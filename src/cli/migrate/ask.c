@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Single requests to the old server and to Pantera. A move takes hours and millions of requests, so unlike
+/* Requests to the old server and to Pantera. A move takes hours and millions of requests, so unlike
  * cli_send these use the caller's arena, wait out short failures, and renew an expired session. */
 #include <stdarg.h>
 #include <stdlib.h>
@@ -17,6 +17,7 @@ enum { RETRIES = 5, STALL_MS = 300000 };
 struct call {
     struct exchange exchange;
     struct arena *arena;
+    char *bearer; /* the header with the session's token, or NULL */
     struct answer answer;
 };
 
@@ -43,14 +44,11 @@ static void our_headers_add(struct arena *a, const struct question *q, const cha
         import_origin_headers(q->import, a, next);
 }
 
-static struct answer question_send(struct cli *cli, struct arena *a, const struct question *q)
+static void call_prepare(struct cli *cli, struct arena *a, const struct question *q, struct call *c)
 {
-    struct call c = { .exchange = { .retries = RETRIES, .to = q->to, .read_headers = read_headers },
-                      .arena = a };
-    char *bearer = NULL;
-    struct why why = { "" };
-
-    check(!q->ours || asprintf(&bearer, "Authorization: Bearer %s", cli->token) >= 0);
+    *c = (struct call){ .exchange = { .retries = RETRIES, .to = q->to, .read_headers = read_headers },
+                        .arena = a };
+    check(!q->ours || asprintf(&c->bearer, "Authorization: Bearer %s", cli->token) >= 0);
     size_t more = 0;
     while (q->more_headers && q->more_headers[more])
         more++;
@@ -58,11 +56,11 @@ static struct answer question_send(struct cli *cli, struct arena *a, const struc
     for (size_t i = 0; i < more; i++)
         *next++ = q->more_headers[i];
     *next++ = q->header ? q->header : "Accept: */*";
-    *next++ = bearer ? bearer : q->authorization;
+    *next++ = c->bearer ? c->bearer : q->authorization;
     if (q->ours)
         our_headers_add(a, q, next);
-    buf_init(&c.exchange.body, ANSWER_BYTES);
-    c.exchange.request =
+    buf_init(&c->exchange.body, ANSWER_BYTES);
+    c->exchange.request =
         (struct client_request){ .method = q->method ? q->method : "GET",
                                  .url = q->url,
                                  .headers = headers,
@@ -71,26 +69,57 @@ static struct answer question_send(struct cli *cli, struct arena *a, const struc
                                  .stall_timeout_ms = STALL_MS,
                                  .follow_redirects = !q->method, /* credentials stay with their host */
                                  .ca_file = q->ours ? cli->ca : NULL };
-    enum err e = exchange_run(cli, &c.exchange, &why);
-    if (e == OK)
-        e = buf_err(&c.exchange.body);
-    c.answer.status = e ? 0 : c.exchange.request.status;
-    c.answer.size = e ? 0 : c.exchange.body.length;
-    char *body = arena_alloc(a, c.answer.size + 1);
-    if (c.answer.size)
-        memcpy(body, c.exchange.body.data, c.answer.size);
-    c.answer.body = e ? arena_strdup(a, why_text(&why, e)) : body;
-    buf_free(&c.exchange.body);
-    free(bearer);
-    return c.answer;
+}
+
+static struct answer call_finish(struct call *c)
+{
+    struct exchange *exchange = &c->exchange;
+    enum err e = exchange->err == OK ? buf_err(&exchange->body) : exchange->err;
+
+    c->answer.status = e ? 0 : exchange->request.status;
+    c->answer.size = e ? 0 : exchange->body.length;
+    char *body = arena_alloc(c->arena, c->answer.size + 1);
+    if (c->answer.size)
+        memcpy(body, exchange->body.data, c->answer.size);
+    c->answer.body = e ? arena_strdup(c->arena, why_text(&exchange->why, e)) : body;
+    buf_free(&exchange->body);
+    free(c->bearer);
+    return c->answer;
+}
+
+/* Returns true if Pantera has rejected the session. */
+static bool questions_send(struct cli *cli, struct arena *a, const struct question *list, size_t count,
+                           struct answer *ret)
+{
+    struct call calls[QUESTIONS_AT_ONCE];
+    struct exchange *exchanges[QUESTIONS_AT_ONCE];
+    bool is_signed_out = false;
+
+    check(count <= QUESTIONS_AT_ONCE);
+    for (size_t i = 0; i < count; i++) {
+        call_prepare(cli, a, &list[i], &calls[i]);
+        exchanges[i] = &calls[i].exchange;
+    }
+    exchanges_run(cli, exchanges, count);
+    for (size_t i = 0; i < count; i++) {
+        ret[i] = call_finish(&calls[i]);
+        is_signed_out |= list[i].ours && ret[i].status == 401;
+    }
+    return is_signed_out;
+}
+
+void ask_together(struct cli *cli, struct arena *a, const struct question *list, size_t count,
+                  struct answer *ret)
+{
+    if (questions_send(cli, a, list, count, ret) && cli_sign_in(cli) == CLI_OK)
+        (void)questions_send(cli, a, list, count, ret);
 }
 
 struct answer ask(struct cli *cli, struct arena *a, struct question q)
 {
-    struct answer r = question_send(cli, a, &q);
+    struct answer r;
 
-    if (q.ours && r.status == 401 && cli_sign_in(cli) == CLI_OK)
-        return question_send(cli, a, &q);
+    ask_together(cli, a, &q, 1, &r);
     return r;
 }
 

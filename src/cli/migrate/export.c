@@ -200,18 +200,27 @@ static void images_export(struct export_run *x, const struct inventory *here)
 
 /* --- files --- */
 
-static void stored_export(struct export_run *x, const json_t *item, const char *path)
-{
-    const char *query = percent_encode(&x->arena, json_get_text(item, "path"), false);
-    const char *url = arena_printf(&x->arena, "%s/api/v1/repositories/%s/artifact/download?path=%s",
-                                   x->m.cli->url, percent_encode(&x->arena, x->repo, false), query);
+struct stored_files {
+    struct arena *arena;
+    struct exported *list;
+    size_t count;
+};
 
-    file_export(x, (struct exported){ .path = path,
-                                      .stored = json_get_text(item, "path"),
-                                      .url = url,
-                                      .sha256 = json_string_value(
-                                          json_object_get(json_object_get(item, "checksums"), "sha256")),
-                                      .time_ms = stored_date(item, "created") });
+static void stored_add(const struct export_run *x, struct stored_files *files, const json_t *item,
+                       const char *path)
+{
+    struct arena *a = files->arena;
+    const char *query = percent_encode(a, json_get_text(item, "path"), false);
+    const char *url = arena_printf(a, "%s/api/v1/repositories/%s/artifact/download?path=%s", x->m.cli->url,
+                                   percent_encode(a, x->repo, false), query);
+
+    files->list = arena_grow(a, files->list, files->count, sizeof *files->list);
+    files->list[files->count++] =
+        (struct exported){ .path = path,
+                           .stored = json_get_text(item, "path"),
+                           .url = url,
+                           .sha256 = json_string_at(json_object_get(item, "checksums"), "sha256"),
+                           .time_ms = stored_date(item, "created") };
 }
 
 static const char *index_text(struct export_run *x, struct arena *a, const char *path, bool is_packed)
@@ -226,11 +235,12 @@ static const char *index_text(struct export_run *x, struct arena *a, const char 
     return r.status == 200 ? r.body : "";
 }
 
-/* Writes the packages of a suite to dists/SUITE/COMPONENT/, from where an import puts them back. Adds their
+/* Adds the packages of a suite under dists/SUITE/COMPONENT/, from where an import puts them back. Adds their
  * stored paths to `done`. */
-static void suite_export(struct export_run *x, struct arena *a, const char *suite,
-                         const struct inventory *here, json_t *done)
+static void suite_add(struct export_run *x, struct stored_files *files, const char *suite,
+                      const struct inventory *here, json_t *done)
 {
+    struct arena *a = files->arena;
     char *release = arena_strdup(a, index_text(x, a, arena_printf(a, "%s/Release", suite), false)), *line;
     json_t *seen = json_in(a, json_object());
 
@@ -246,7 +256,7 @@ static void suite_export(struct export_run *x, struct arena *a, const char *suit
                 arena_printf(a, "%s/%.*s/%s", suite, (int)strcspn(index, "/"), index, path_file_name(stored));
             if (!json_object_get(here->by_path, stored) || json_object_get(seen, path))
                 continue;
-            stored_export(x, json_object_get(here->by_path, stored), path);
+            stored_add(x, files, json_object_get(here->by_path, stored), path);
             json_object_set_new(seen, path, json_true());
             json_object_set_new(done, stored, json_true());
         }
@@ -329,6 +339,7 @@ static void plugin_lists_export(struct export_run *x, struct arena *a, const str
 static void files_export(struct export_run *x, struct arena *a, const json_t *repo,
                          const struct inventory *here)
 {
+    struct stored_files files = { .arena = a };
     json_t *done = json_in(a, json_object()), *item;
     const char *path;
     size_t i;
@@ -336,11 +347,12 @@ static void files_export(struct export_run *x, struct arena *a, const json_t *re
     json_array_foreach (here->folders, i, item) {
         path = json_string_value(item);
         if (entry_is(repo, "deb") && strncmp(path, "dists/", 6) == 0 && !strchr(path + 6, '/'))
-            suite_export(x, a, path, here, done);
+            suite_add(x, &files, path, here, done);
     }
     json_object_foreach (here->by_path, path, item)
         if (!json_object_get(done, path))
-            stored_export(x, item, path);
+            stored_add(x, &files, item, path);
+    stored_files_export(x, files.list, files.count);
     if (entry_is(repo, "npm"))
         packuments_export(x, a);
     if (x->is_cache && (entry_is(repo, "maven") || entry_is(repo, "gradle")))

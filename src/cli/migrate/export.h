@@ -22,7 +22,7 @@ struct export_run {
     json_t *listed_names;  /* {PACKAGE: {FILE NAME: true}, or null if the index cannot be read} */
     json_t *stale_indexes; /* the packages whose index the proxy could not check with its upstream */
     int64_t unchecked;     /* files that may have been taken down */
-    unsigned unanswered;   /* questions in a row */
+    unsigned unanswered;   /* rounds of requests in a row, in which the upstream gave no clear response */
 };
 
 /* One file: from `url`, or else `text`. */
@@ -30,10 +30,11 @@ struct exported {
     const char *path;   /* below the folder */
     const char *stored; /* its path in the repository; NULL for a part of an image or an index */
     const char *url, *text;
-    const char *sha256; /* or NULL */
-    int64_t time_ms;    /* when it was published; 0: unknown */
-    bool is_generated;  /* see export_list.h */
-    bool is_needed;     /* also if the earlier export had it */
+    const char *sha256;   /* or NULL */
+    int64_t time_ms;      /* when it was published; 0: unknown */
+    bool is_generated;    /* see export_list.h */
+    bool is_needed;       /* also if the earlier export had it */
+    const char *takedown; /* why a cached file counts as taken down, or NULL; set by takedowns_find */
 };
 
 /* Sets `previous`. Prints the error and returns false if the folder holds another export. */
@@ -41,14 +42,16 @@ bool export_folder_claim(struct export_run *x);
 /* Sets `since`, and dates this export after that one. Prints the error and returns false on failure. */
 bool export_since_read(struct export_run *x, const char *path);
 void tag_export(struct export_run *x, const char *name, const char *sha256); /* "IMAGE:TAG" */
-void file_export(struct export_run *x, struct exported e);
+void file_export(struct export_run *x, struct exported e); /* a part of an image, or an index */
+/* Exports those of the files that the policy allows and the upstream has not taken down. */
+void stored_files_export(struct export_run *x, struct exported *files, size_t count);
 /* `name` is a file's path, or IMAGE:TAG or IMAGE@DIGEST. */
 void export_withhold(struct export_run *x, const char *name, const char *reason);
 void export_list_write(struct export_run *x);
 const char *text_sha256(struct arena *a, const char *text); /* in hex */
 
-/* Returns why a cached file counts as taken down, or NULL. */
-const char *takedown_reason(struct export_run *x, const struct exported *e);
+/* Sets `takedown` of each of these cached files. Resets the run's arena. */
+void takedowns_find(struct export_run *x, struct exported *const *files, size_t count);
 void takedown_gaps_say(const struct export_run *x);
 
 #endif

@@ -4,7 +4,8 @@
  *
  *   export_since_read     reads the list of --since, and marks its entries as "earlier" (export_list.h)
  *   export_folder_claim   reads the list that an earlier run left in this folder, as `previous`
- *   file_export           checks that the policy allows the file and upstream still has it, and writes it
+ *   stored_files_export   checks that the policy allows each file and upstream still has it, and writes it
+ *   file_export           writes a file that needs neither check
  *   export_list_write     deals with the files that are no longer exported, and writes the new list */
 #include <errno.h>
 #include <stdlib.h>
@@ -15,6 +16,8 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "src/cli/migrate/export.h"
+
+enum { BATCH_FILES = 256 }; /* are checked together, and then written */
 
 bool file_sha256_read(FILE *file, char ret_hex[65])
 {
@@ -99,7 +102,7 @@ void export_withhold(struct export_run *x, const char *name, const char *reason)
 
 /* The policy may have changed since an earlier run, so this asks even about a file that is not downloaded.
  * HEAD does not count as a download, but only GET has the reason for a refusal. */
-static bool policy_allows(struct export_run *x, const struct exported *e, const char *path)
+static bool policy_allows(struct export_run *x, const struct exported *e)
 {
     struct question q = { .method = "HEAD", .url = e->url, .ours = true };
 
@@ -117,21 +120,8 @@ static bool policy_allows(struct export_run *x, const struct exported *e, const 
             x, e->path,
             "its name is excluded from this proxy, or another member of the group owns the version");
     else
-        migration_fail(&x->m, "%s: %s", path, answer_error(&x->arena, &r));
+        migration_fail(&x->m, "%s/%s: %s", x->folder, e->path, answer_error(&x->arena, &r));
     return false;
-}
-
-static bool is_offered(struct export_run *x, const struct exported *e, const char *path)
-{
-    if (!e->stored)
-        return true;
-    if (!policy_allows(x, e, path))
-        return false;
-    const char *reason = x->is_cache ? takedown_reason(x, e) : NULL;
-    if (reason)
-        export_withhold(x, e->path, reason);
-    x->taken_down += reason != NULL;
-    return !reason;
 }
 
 /* Returns a new entry for a list. If `since` has the same content, the entry gets the flag `history`. */
@@ -151,8 +141,10 @@ void tag_export(struct export_run *x, const char *name, const char *sha256)
     json_object_set_new(x->tags, name, entry_new(x->since_tags, name, sha256, "earlier"));
 }
 
-static void allowed_export(struct export_run *x, const struct exported *e, const char *path)
+static void allowed_export(struct export_run *x, const struct exported *e)
 {
+    const char *path = arena_printf(&x->arena, "%s/%s", x->folder, e->path);
+
     if (!e->is_needed && export_list_has(x->since, e->path, e->sha256))
         x->earlier++;
     else if (file_has_sha256(path, e->sha256))
@@ -169,20 +161,57 @@ static void allowed_export(struct export_run *x, const struct exported *e, const
     json_object_set_new(x->files, e->path, entry);
 }
 
+/* Prints the error and returns false if the export cannot have a file at this path. */
+static bool path_is_usable(struct export_run *x, const char *path)
+{
+    if (strstr(arena_printf(&x->arena, "/%s/", path), "/../"))
+        migration_fail(&x->m, "%s/%s: the path points outside the export folder", x->folder, path);
+    else if (strcmp(path, EXPORT_LIST_NAME) == 0)
+        migration_fail(&x->m, "%s/%s: the export needs this name for its list; download the file by itself",
+                       x->folder, path);
+    else
+        return true;
+    return false;
+}
+
 void file_export(struct export_run *x, struct exported e)
 {
-    const char *path = arena_printf(&x->arena, "%s/%s", x->folder, e.path);
-
     if (e.text && !e.sha256)
         e.sha256 = text_sha256(&x->arena, e.text);
-    if (strstr(arena_printf(&x->arena, "/%s/", e.path), "/../"))
-        migration_fail(&x->m, "%s: the path points outside the export folder", path);
-    else if (strcmp(e.path, EXPORT_LIST_NAME) == 0)
-        migration_fail(&x->m, "%s: the export needs this name for its list; download the file by itself",
-                       path);
-    else if (is_offered(x, &e, path))
-        allowed_export(x, &e, path);
+    if (path_is_usable(x, e.path))
+        allowed_export(x, &e);
     arena_reset(&x->arena);
+}
+
+/* The policy comes first, so that the upstream is not asked about a name that it must not learn. */
+static void batch_export(struct export_run *x, struct exported *files, size_t count)
+{
+    struct exported *allowed[BATCH_FILES];
+    size_t allowed_count = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (path_is_usable(x, files[i].path) && policy_allows(x, &files[i]))
+            allowed[allowed_count++] = &files[i];
+        arena_reset(&x->arena);
+    }
+    if (x->is_cache)
+        takedowns_find(x, allowed, allowed_count);
+    for (size_t i = 0; i < allowed_count; i++) {
+        const struct exported *e = allowed[i];
+        if (e->takedown) {
+            export_withhold(x, e->path, e->takedown);
+            x->taken_down++;
+        } else {
+            allowed_export(x, e);
+        }
+        arena_reset(&x->arena);
+    }
+}
+
+void stored_files_export(struct export_run *x, struct exported *files, size_t count)
+{
+    for (size_t first = 0; first < count; first += BATCH_FILES)
+        batch_export(x, files + first, count - first < BATCH_FILES ? count - first : BATCH_FILES);
 }
 
 /* Earlier releases let a hosted repository share a folder with other exports, so that is only a warning. */

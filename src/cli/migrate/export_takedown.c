@@ -4,13 +4,15 @@
  *
  * Where clients find every file in its package's index, that index decides, because some upstreams keep
  * serving a file that they no longer list. Other indexes can be incomplete, as Maven's and Go's are, or
- * describe a whole repository. For those formats, the server asks the upstream for the file. */
+ * describe a whole repository. For those formats, the server asks the upstream for the file.
+ *
+ * Both kinds of request wait for the upstream, so they are sent in rounds of several at a time. */
 #include <string.h>
 
 #include "pantera/base/text.h"
 #include "src/cli/migrate/export.h"
 
-enum { UNANSWERED_MAX = 5 }; /* Each question to an upstream that is down can take until its timeout. */
+enum { UNANSWERED_MAX = 5 }; /* Each round with an upstream that is down can take until its timeout. */
 
 static void name_add(struct arena *a, json_t *names, const char *name)
 {
@@ -77,56 +79,89 @@ static bool is_repository_port(struct export_run *x)
     return ask(x->m.cli, &x->arena, (struct question){ .url = url, .ours = true }).status == 200;
 }
 
-/* Returns a new set of the file names in the package's index, or JSON's null if that cannot be read. */
-static json_t *names_read(struct export_run *x, const struct complete_index *index, const char *package)
+struct candidate {
+    struct exported *file;
+    struct file_identity identity;
+    const struct complete_index *index; /* NULL: the upstream is asked for the file itself */
+    const char *package;                /* as `index` spells it */
+};
+
+struct round { /* of requests that are sent together */
+    struct candidate *candidates[QUESTIONS_AT_ONCE];
+    struct question questions[QUESTIONS_AT_ONCE];
+    size_t count;
+};
+
+/* Returns true if the round is full. */
+static bool round_add(struct round *round, struct candidate *c, const char *url, const char *header)
 {
-    struct arena *a = &x->arena;
-    const char *url =
-        arena_printf(a, "%s%s", import_repo_url(x->m.cli), format_index(a, index->format, x->repo, package));
-    struct answer r =
-        ask(x->m.cli, a, (struct question){ .url = url, .ours = true, .header = index->accept });
+    round->candidates[round->count] = c;
+    round->questions[round->count++] = (struct question){ .url = url, .ours = true, .header = header };
+    return round->count == QUESTIONS_AT_ONCE;
+}
+
+/* --- by the package's index --- */
+
+/* Returns a new set of the file names in the package's index, or JSON's null if that cannot be read. */
+static json_t *names_read(struct export_run *x, const struct candidate *c, const struct answer *r)
+{
     json_t *names = json_object();
 
-    if (r.is_stale)
-        json_object_set_new(x->stale_indexes, package, json_true());
-    if (r.status == 200)
-        index->names(a, package, &r, names);
-    if (json_object_size(names) || (r.status == 404 && is_repository_port(x)))
+    if (r->is_stale)
+        json_object_set_new(x->stale_indexes, c->package, json_true());
+    if (r->status == 200)
+        c->index->names(&x->arena, c->package, r, names);
+    if (json_object_size(names) || (r->status == 404 && is_repository_port(x)))
         return names;
     json_decref(names);
     return json_null();
 }
 
-static bool is_unlisted(struct export_run *x, const struct complete_index *index, const char *package,
-                        const char *name)
+static void index_round_run(struct export_run *x, struct round *round)
 {
-    if (!json_object_get(x->listed_names, package))
-        json_object_set_new(x->listed_names, package, names_read(x, index, package));
-    const json_t *names = json_object_get(x->listed_names, package);
-    if (!json_is_null(names) && !json_object_get(names, text_lower(&x->arena, name)))
+    struct answer answers[QUESTIONS_AT_ONCE];
+
+    ask_together(x->m.cli, &x->arena, round->questions, round->count, answers);
+    for (size_t i = 0; i < round->count; i++) {
+        const struct candidate *c = round->candidates[i];
+        json_object_set_new(x->listed_names, c->package, names_read(x, c, &answers[i]));
+    }
+    round->count = 0;
+    arena_reset(&x->arena);
+}
+
+static bool is_unlisted(struct export_run *x, const struct candidate *c)
+{
+    const json_t *names = json_object_get(x->listed_names, c->package);
+
+    if (!json_is_null(names) &&
+        !json_object_get(names, text_lower(&x->arena, path_file_name(c->file->stored))))
         return true;
-    x->unchecked += json_is_null(names) || json_object_get(x->stale_indexes, package);
+    x->unchecked += json_is_null(names) || json_object_get(x->stale_indexes, c->package);
     return false;
 }
 
-static bool is_removed(struct export_run *x, const char *path)
+static void unlisted_find(struct export_run *x, struct candidate *list, size_t count)
 {
     struct arena *a = &x->arena;
+    struct round round = { 0 };
 
-    if (x->unanswered >= UNANSWERED_MAX) {
-        x->unchecked++;
-        return false;
+    for (struct candidate *c = list; c < list + count; c++) {
+        if (!c->index || json_object_get(x->listed_names, c->package))
+            continue;
+        json_object_set_new(x->listed_names, c->package, json_null()); /* so that it is requested once */
+        const char *url = arena_printf(a, "%s%s", import_repo_url(x->m.cli),
+                                       format_index(a, c->index->format, x->repo, c->package));
+        if (round_add(&round, c, url, c->index->accept))
+            index_round_run(x, &round);
     }
-    struct answer r = api_ask(x->m.cli, a, "GET",
-                              arena_printf(a, "/repositories/%s/artifact?upstream=true&path=%s",
-                                           percent_encode(a, x->repo, false), percent_encode(a, path, false)),
-                              NULL);
-    const char *state = json_get_text(answer_json(a, &r), "upstream");
-    bool is_unknown = !*state || strcmp(state, "unknown") == 0;
-    x->unchecked += is_unknown;
-    x->unanswered = is_unknown ? x->unanswered + 1 : 0;
-    return strcmp(state, "removed") == 0;
+    index_round_run(x, &round);
+    for (struct candidate *c = list; c < list + count; c++)
+        if (c->index && is_unlisted(x, c))
+            c->file->takedown = "its package's index no longer lists it";
 }
+
+/* --- by the file itself --- */
 
 /* Builds read the descriptors of versions that they do not choose. True if the file is one, and does not make
  * its version installable, as a parent POM would. */
@@ -141,6 +176,50 @@ static bool is_mere_descriptor(struct export_run *x, const struct format *format
     return r.status == 200 && !format->rules.descriptor_is_package(e->stored, r.body, r.size);
 }
 
+static void file_round_run(struct export_run *x, const struct format *format, struct round *round)
+{
+    struct answer answers[QUESTIONS_AT_ONCE];
+    size_t unknown = 0;
+
+    ask_together(x->m.cli, &x->arena, round->questions, round->count, answers);
+    for (size_t i = 0; i < round->count; i++) {
+        const struct candidate *c = round->candidates[i];
+        const char *state = json_get_text(answer_json(&x->arena, &answers[i]), "upstream");
+        unknown += !*state || strcmp(state, "unknown") == 0;
+        if (strcmp(state, "removed") == 0 && !is_mere_descriptor(x, format, c->file, &c->identity))
+            c->file->takedown = "the upstream has removed it";
+    }
+    x->unchecked += (int64_t)unknown;
+    x->unanswered = unknown == round->count ? x->unanswered + 1 : 0;
+    round->count = 0;
+    arena_reset(&x->arena);
+}
+
+static void removed_find(struct export_run *x, const struct format *format, struct candidate *list,
+                         size_t count)
+{
+    struct arena *a = &x->arena;
+    struct round round = { 0 };
+
+    for (struct candidate *c = list; c < list + count; c++) {
+        if (c->index)
+            continue;
+        if (x->unanswered >= UNANSWERED_MAX) {
+            x->unchecked++;
+            continue;
+        }
+        const char *url =
+            arena_printf(a, "%s/api/v1/repositories/%s/artifact?upstream=true&path=%s", x->m.cli->url,
+                         percent_encode(a, x->repo, false), percent_encode(a, c->file->stored, false));
+        if (round_add(&round, c, url, NULL))
+            file_round_run(x, format, &round);
+    }
+    if (round.count > 0)
+        file_round_run(x, format, &round);
+}
+
+/* --- entrances --- */
+
 /* A folder has the normal form of a name, but a crate's index has the spelling of the file's name. */
 static const char *package_spelled(struct arena *a, const struct file_identity *file, const char *name)
 {
@@ -149,29 +228,39 @@ static const char *package_spelled(struct arena *a, const struct file_identity *
     return crate ? crate : file->package;
 }
 
-const char *takedown_reason(struct export_run *x, const struct exported *e)
+static struct candidate candidate_of(struct arena *a, const struct format *format, struct exported *file)
+{
+    const char *name = path_file_name(file->stored);
+    struct candidate c = { .file = file };
+
+    if (format->rules.identify)
+        format->rules.identify(a, file->stored, &c.identity);
+    if (c.identity.package && c.identity.version)
+        c.index = index_of(format, name);
+    if (c.index)
+        c.package = package_spelled(a, &c.identity, name);
+    return c;
+}
+
+void takedowns_find(struct export_run *x, struct exported *const *files, size_t count)
 {
     enum format_caps kind;
     const struct format *format = format_of_type(x->type, &kind);
-    const char *name = path_file_name(e->stored);
-    struct file_identity file = { 0 };
+    struct arena a;
 
-    if (!format) /* of a newer server */
-        return NULL;
+    if (!format || count == 0) /* A newer server can have other formats. */
+        return;
     if (cli_option(x->m.cli, "no-upstream-check")) {
-        x->unchecked++;
-        return NULL;
+        x->unchecked += (int64_t)count;
+        return;
     }
-    if (format->rules.identify)
-        format->rules.identify(&x->arena, e->stored, &file);
-    const struct complete_index *index = file.package && file.version ? index_of(format, name) : NULL;
-    if (index && is_unlisted(x, index, package_spelled(&x->arena, &file, name), name))
-        return "its package's index no longer lists it";
-    if (index || !is_removed(x, e->stored))
-        return NULL;
-    if (is_mere_descriptor(x, format, e, &file))
-        return NULL;
-    return "the upstream has removed it";
+    arena_init(&a);
+    struct candidate *list = arena_alloc(&a, count * sizeof *list);
+    for (size_t i = 0; i < count; i++)
+        list[i] = candidate_of(&a, format, files[i]);
+    unlisted_find(x, list, count);
+    removed_find(x, format, list, count);
+    arena_release(&a);
 }
 
 void takedown_gaps_say(const struct export_run *x)

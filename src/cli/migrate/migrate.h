@@ -85,6 +85,11 @@ struct answer {
 };
 /* Tries again after errors that may be temporary. Prints nothing. */
 struct answer ask(struct cli *cli, struct arena *a, struct question q);
+/* The same for several requests at a time, which must be safe to repeat. The limit is low because they can
+ * reach a public registry. */
+enum { QUESTIONS_AT_ONCE = 8 };
+void ask_together(struct cli *cli, struct arena *a, const struct question *list, size_t count,
+                  struct answer *ret);
 json_t *answer_json(struct arena *a, const struct answer *r);      /* NULL unless it is a 200 with JSON */
 const char *answer_error(struct arena *a, const struct answer *r); /* "HTTP 403: the server's message" */
 struct answer answer_unpacked(struct arena *a, struct answer r);   /* a 200 without its compression */

@@ -8,10 +8,12 @@ from urllib.parse import quote
 import pytest
 
 from backups import put_storage
+from npm_kit import tgz
 from oci import push_image
+from pantera import wait_until
 from slow_bucket import SlowBucket
 
-READS_AT_ONCE = 16
+READS_AT_ONCE, QUESTIONS_AT_ONCE = 16, 8
 PARENT = "<parent><groupId>org.example</groupId><artifactId>base</artifactId><version>1</version></parent>"
 
 
@@ -109,3 +111,62 @@ def test_retention_reads_the_manifests_of_an_image_together(make_node, bucket):
     bucket.gate = Crowd(READS_AT_ONCE)
     preview(admin)
     assert bucket.gate.has_gathered
+
+
+def cached_files(bench, count):
+    """Returns a generic proxy that has so many files."""
+    proxy = bench.proxy("file")
+    for n in range(count):
+        bench.up.files[f"file-{n}"] = b"%d" % n
+        bench.admin.get(f"/{proxy}/file-{n}")
+    return proxy
+
+
+def export(bench, repo, folder, *options):
+    bench.cli.variables["PANTERA_REPO_URL"] = f"http://{bench.host}"
+    return bench.cli.json("export", repo, str(folder), *options)
+
+
+def await_stored(bench, repo, folder, count):
+    wait_until("the stored copies",
+               lambda: export(bench, repo, folder / "probe", "--no-upstream-check")["unchecked"] == count)
+
+
+def test_an_export_asks_for_several_files_together(bench, tmp_path):
+    proxy = cached_files(bench, 20)
+    await_stored(bench, proxy, tmp_path, 20)
+    del bench.up.files["file-3"], bench.up.files["file-9"]
+    bench.up.gate = Crowd(QUESTIONS_AT_ONCE)
+    assert export(bench, proxy, tmp_path / "out")["unchecked"] == 0
+    assert {path.name for path in (tmp_path / "out").glob("file-*")} == set(bench.up.files)
+    assert bench.up.gate.has_gathered
+
+
+def test_an_export_asks_for_several_indexes_together(bench, tmp_path):
+    proxy, names = bench.proxy("npm"), [f"lib{n}" for n in range(10)]
+
+    def offer(name, *versions):
+        bench.offer(name, {"name": name, "versions": {
+            v: {"name": name, "version": v, "dist": {"tarball": f"{bench.up.url}/{name}/-/{name}-{v}.tgz"}}
+            for v in versions}})
+
+    for name in names:
+        offer(name, "1.0.0", "2.0.0")
+        bench.up.files[f"{name}/-/{name}-1.0.0.tgz"] = tgz(name, "1.0.0")
+        bench.admin.get(f"/{proxy}/{name}/-/{name}-1.0.0.tgz")
+    await_stored(bench, proxy, tmp_path, len(names))
+    offer(names.pop(4), "2.0.0")
+    bench.up.gate = Crowd(QUESTIONS_AT_ONCE)
+    assert export(bench, proxy, tmp_path / "out")["unchecked"] == 0
+    assert sorted(path.name for path in (tmp_path / "out").glob("*/-/*")) == [f"{n}-1.0.0.tgz" for n in names]
+    assert bench.up.gate.has_gathered
+
+
+def test_an_export_stops_asking_an_upstream_that_fails(bench, tmp_path):
+    count = 6 * QUESTIONS_AT_ONCE
+    proxy = cached_files(bench, count)
+    await_stored(bench, proxy, tmp_path, count)
+    bench.up.every, bench.up.log = bench.up.status(500), []
+    summary = export(bench, proxy, tmp_path / "out")
+    assert summary["written"] == summary["unchecked"] == count
+    assert len(set(bench.asked("file-"))) <= 5 * QUESTIONS_AT_ONCE
