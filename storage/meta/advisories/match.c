@@ -341,10 +341,11 @@ struct cause_kind {
     void (*search)(struct meta_reader *r, struct arena *a, struct sql *row, json_t *matches);
 };
 
-/* Returns the new cursor. */
-static json_int_t causes_search(struct meta_reader *r, const struct cause_kind *kind, json_t *matches)
+/* Returns the new cursor. Sets *has_more if the step ends before the last cause. */
+static json_int_t causes_search(struct meta_reader *r, const struct cause_kind *kind, json_t *matches,
+                                bool *has_more)
 {
-    int64_t cursor = counter_value(r, kind->cursor), end = counter_value(r, kind->counter);
+    int64_t cursor = counter_value(r, kind->cursor), last = counter_value(r, kind->counter), end = last;
     struct sql *q = sql_read(r, kind->rows);
     struct arena a;
 
@@ -359,11 +360,14 @@ static json_int_t causes_search(struct meta_reader *r, const struct cause_kind *
     }
     sql_end(q);
     arena_release(&a);
-    return json_array_size(matches) < STEP_MATCHES ? end : cursor;
+    if (json_array_size(matches) < STEP_MATCHES)
+        cursor = end;
+    *has_more |= cursor < last;
+    return cursor;
 }
 
 /* Skips the blocks that came from feeds, because their advisories already give the same matches. */
-json_t *matches_search(struct meta_reader *r)
+json_t *matches_search(struct meta_reader *r, bool *ret_has_more)
 {
     static const struct cause_kind blocks = {
         "block", "matched_block",
@@ -385,9 +389,11 @@ json_t *matches_search(struct meta_reader *r)
         arrival_search
     };
     json_t *matches = json_array();
-    json_int_t block = causes_search(r, &blocks, matches), revision = causes_search(r, &records, matches);
-    json_int_t contents = causes_search(r, &arrivals, matches);
 
+    *ret_has_more = false;
+    json_int_t block = causes_search(r, &blocks, matches, ret_has_more);
+    json_int_t revision = causes_search(r, &records, matches, ret_has_more);
+    json_int_t contents = causes_search(r, &arrivals, matches, ret_has_more);
     return json_pack("{s:I, s:I, s:I, s:o}", "contents", contents, "block", block, "revision", revision,
                      "matches", matches);
 }

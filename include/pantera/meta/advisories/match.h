@@ -14,8 +14,9 @@
 #include "pantera/meta.h"
 
 bool matches_due(struct meta_reader *r); /* there are records or blocks beyond the cursors */
-/* Searches for the next of them, so call it on the pool. Returns the arguments of advisory.match. */
-json_t *matches_search(struct meta_reader *r);
+/* Searches for the next of them, so call it on the pool. Returns the arguments of advisory.match.
+ * *ret_has_more: there were too many for one step. */
+json_t *matches_search(struct meta_reader *r, bool *ret_has_more);
 
 struct advisory_match {
     int64_t id, found_ms;
