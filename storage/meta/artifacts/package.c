@@ -8,6 +8,7 @@
 #include "pantera/meta/artifacts/completion.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/package_usage.h"
+#include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/policy/file_name.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/identity.h"
@@ -518,6 +519,19 @@ static void on_named(const struct package_stored *s, void *arg)
         r->version = arena_strdup(r->arena, s->version);
 }
 
+/* An image can have thousands of tags, but each version is one file, whose path follows from the version. */
+static unsigned image_version_files(struct meta_reader *r, struct arena *a, int64_t repo_id,
+                                    const char *image, const char *version, unsigned limit,
+                                    struct package_file_row *ret)
+{
+    struct sql *q = sql_query(r,
+                              FILES(" FROM artifact a ", "a.repo_id = ?1 AND a.path = ?2 AND a.name = ?3 "
+                                                         "AND a.version = ?4 AND a.doc IS NOT NULL"),
+                              repo_id, image_reference_path(a, image, version), image, version);
+
+    return files_read(q, a, limit, ret);
+}
+
 unsigned package_named_files(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
                              const char **name, const char **version, unsigned limit,
                              struct package_file_row *ret)
@@ -526,6 +540,10 @@ unsigned package_named_files(struct meta_reader *r, struct arena *a, int64_t rep
 
     if (is_generic_path(r, repo_id, type, *name))
         return path_files_list(r, a, repo_id, *name, *version, limit, ret);
+    if (type_has_parts(type) && *version && **version) {
+        *name = package_key(a, type, *name);
+        return image_version_files(r, a, repo_id, *name, *version, limit, ret);
+    }
     unsigned count = files_list(r, a, repo_id, type, *name, *name, *version, limit, ret);
     if (count > 0)
         return count;

@@ -125,6 +125,14 @@ def test_deleting_a_tag_keeps_the_image_and_tells_how_to_delete_it(site):
     site.pull(APP, image.digest)
 
 
+def test_the_api_ignores_the_case_of_an_image_name_but_not_of_a_tag(site):
+    image = site.push(APP, image_of("cased", b"layer"), "rc")
+    push_manifest(site.client, APP, image.data, "RC")
+    for status in 204, 404:
+        assert site.client.api("DELETE", "/repositories/images/packages/App?version=RC").status == status
+    site.pull(APP, "rc")
+
+
 def test_a_move_leaves_an_image_that_has_another_tag(site):
     image = site.push(APP, image_of("moved", b"layer"), "1")
     push_manifest(site.client, APP, image.data, "2")
