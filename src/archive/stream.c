@@ -59,3 +59,19 @@ enum err archive_zstd(const void *data, size_t size, struct buf *ret)
     archive_packer_add(p, data, size);
     return archive_packer_end(p);
 }
+
+/* RFC 8878, section 3.1.1: a frame with the size of its content, and one raw block. */
+enum err archive_zstd_quickly(const void *data, size_t size, struct buf *ret)
+{
+    enum { SINGLE_SEGMENT = 0x20, SIZE_IN_FOUR_BYTES = 0x80, LAST_BLOCK = 1 };
+
+    if (size > KIB(32))
+        return archive_zstd(data, size, ret);
+    uint32_t block_header = (uint32_t)size << 3 | LAST_BLOCK;
+    buf_u32(ret, 0xfd2fb528);
+    buf_u8(ret, SINGLE_SEGMENT | SIZE_IN_FOUR_BYTES);
+    buf_u32(ret, (uint32_t)size);
+    buf_u16(ret, (uint16_t)block_header);
+    buf_u8(ret, (uint8_t)(block_header >> 16));
+    return buf_add(ret, data, size);
+}

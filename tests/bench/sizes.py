@@ -105,7 +105,7 @@ def size_conda(node, up):
     up.files["noarch/repodata.json.zst"] = zstd(text)
     put_group(node, "conda", up, cooldown={"duration": "P7D"})
     upload(node, "/hosted/noarch/ours-1-0.tar.bz2", conda_package("ours", "1"))
-    for file in "repodata.json.zst", "repodata.json":
+    for file in "repodata_shards.msgpack.zst", "repodata.json.zst", "repodata.json":
         name, path = f"conda, {len(text) // 10**6} MB, as {file}", f"/group/noarch/{file}"
         yield f"{name}, {CLIENTS} clients", measure(node, path, CLIENTS)
         yield f"{name}, one more request", measure(node, path)

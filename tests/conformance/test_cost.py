@@ -194,7 +194,7 @@ def test_an_odd_upload_costs_little(hosted, case):
 def test_an_odd_index_costs_little(proxy, upstream, case):
     name, index, statuses = ODD_INDEXES[case]
     files, path = index()
-    keys = {"cooldown": {"enabled": False}} if "shards" in path else {}  # conda has none under a cooldown
+    keys = {"cooldown": {"enabled": False}} if "shards" in path else {}  # conda reads none under a cooldown
     assert_modest(read_index(proxy(name, **keys), upstream, files, path), statuses)
 
 

@@ -23,4 +23,8 @@ void archive_packer_add(struct archive_packer *p, const void *data, size_t size)
 /* Ends the frame and frees the packer. TOO_BIG over the limit of `ret`. */
 MUST_USE enum err archive_packer_end(struct archive_packer *p);
 
+/* archive_zstd for very many texts. A short one is only wrapped in a frame, because starting the compressor
+ * would cost more than sending it. */
+MUST_USE enum err archive_zstd_quickly(const void *data, size_t size, struct buf *ret);
+
 #endif

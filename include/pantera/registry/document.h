@@ -272,6 +272,9 @@ struct document_kind { /* static const; one for each kind of index */
     bool rewrites_dates;   /* of a catalog: tools renew the dates of unchanged files, so stored dates count */
     bool has_large_result; /* if the document is `composed`, the result can stay in a file */
     bool recalls; /* Upstreams routinely replace its versions, so `compose` gets document_source.recall. */
+    /* Only the current result supplies a document.file, because an earlier one can list what is blocked now.
+     * If it lacks the file, document_answer.batch_ms does not apply: another node may have a later result. */
+    bool has_only_current_files;
     /* For a piece of a catalog that does not lie beside the whole: the path of the whole. Or NULL. */
     const char *(*whole)(struct arena *a, const char *path);
     /* What a caller gets who may read only some packages (reach.h). */

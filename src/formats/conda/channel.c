@@ -31,33 +31,26 @@ static void conda_place(const struct release *r, const char *package, const json
     arena_release(&a);
 }
 
-/* Appends one map of a shard. `numbers`: of its releases in `all`. Only one record is parsed at a time,
- * because all of them together could need a hundred times the memory of their texts. */
+/* Appends one map of a shard. `numbers`: of its releases in `all`. */
 static void records_write(struct buf *ret, const struct releases *all, const json_t *numbers)
 {
-    static const char *const digests[] = { "md5", "sha256", NULL };
-    json_t *number, *record;
-    struct buf records;
+    size_t head = msgpack_map_begin(ret), i;
     uint32_t count = 0;
-    const char *file;
-    size_t i;
+    json_t *number;
 
-    buf_init(&records, 2 * SHARD_MOST); /* more than `ret` takes, so `ret` notices too much */
     json_array_foreach ((json_t *)numbers, i, number) {
         const char *text = all->list[json_integer_value(number)].entry;
         const char *entry =
             arena_printf(all->arena, "{%.*s}", (int)strlen(text) - 2, text); /* without ",\n" */
-        json_t *one = json_loads(entry, 0, NULL);
-        json_object_foreach (one, file, record) {
-            msgpack_text(&records, file);
-            msgpack_json(&records, record, digests);
+        struct span_walk one;
+        struct span file, record;
+        if (span_read_object(entry, strlen(entry), &one) && span_next(&one, &file, &record)) {
+            msgpack_json_key(ret, file);
+            msgpack_json(ret, record, conda_digest_keys);
             count++;
         }
-        json_decref(one);
     }
-    msgpack_map(ret, count);
-    (void)buf_add(ret, records.data, records.length);
-    buf_free(&records);
+    msgpack_count_set(ret, head, count);
 }
 
 /* `maps`: the numbers of the releases for each map of the shard. */
@@ -76,7 +69,7 @@ static void shard_write(struct suite_places *ret, const char *subdir, const stru
         records_write(&plain, all, numbers);
     }
     msgpack_text(&plain, "removed");
-    msgpack_json(&plain, json_in(all->arena, json_array()), NULL);
+    msgpack_array(&plain, 0);
     if (!buf_err(&plain) && !archive_zstd(plain.data, plain.length, &packed))
         suite_file(ret, subdir, CONDA_SHARD_TYPE, packed.data, packed.length);
     buf_free(&packed);

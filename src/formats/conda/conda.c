@@ -83,6 +83,8 @@ static void channel_get(struct http_request *req, const struct repo *repo, const
     const char *path = *values, *file = path_file_name(path);
     const char *folder = arena_strndup(a, path, file > path ? (size_t)(file - path) - 1 : 0);
     const char *of_shards = text_without_suffix(a, folder, "/shards");
+    const char *of_split = text_without_suffix(a, folder, "/" CONDA_SPLIT_FOLDER);
+    const char *shard = text_without_suffix(a, file, CONDA_SHARD_SUFFIX);
 
     if (is_among(file, extras))
         extra_get(req, repo, path);
@@ -92,8 +94,10 @@ static void channel_get(struct http_request *req, const struct repo *repo, const
         conda_repodata_get(req, repo, folder, file);
     else if (strcmp(file, CONDA_SHARD_LIST) == 0)
         conda_shards_get(req, repo, folder);
-    else if (of_shards && text_has_suffix(file, CONDA_SHARD_SUFFIX))
+    else if (of_shards && shard)
         conda_shard_get(req, repo, of_shards, file);
+    else if (of_split && shard && strlen(shard) == 64)
+        conda_split_get(req, repo, of_split, shard);
     else if (text_has_suffix(file, ".conda") || text_has_suffix(file, ".tar.bz2"))
         package_get(req, repo, without_package(a, folder, file), file);
     else

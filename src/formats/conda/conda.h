@@ -7,6 +7,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/packages/suite.h"
 #include "pantera/parse/span.h"
+#include "src/formats/conda/msgpack.h"
 
 /* names.c: rules of CEP 26. */
 bool conda_name(const char *s);
@@ -52,6 +53,22 @@ extern const struct conda_map conda_maps[CONDA_MAP_COUNT];
 const struct conda_map *conda_map_of(struct span key, bool is_in_v3); /* or NULL */
 /* Moves the cursor from a shard to that map. False: the shard lacks it. */
 bool conda_map_enter(struct cursor *c, const struct conda_map *map);
+
+extern const char *const conda_digest_keys[]; /* Shards have their values as bytes. For msgpack_json. */
+
+/* visit.c: reads the records of a shard. Pure. */
+struct shard_visitor {
+    /* `pair`: the record's key, and then the record. */
+    void (*record)(struct shard_visitor *v, const struct conda_map *map, struct cursor pair);
+    /* Called for any other key whose value is not empty, except "removed". Optional. */
+    void (*unknown)(struct shard_visitor *v, bool is_in_v3, struct span key);
+};
+enum err conda_shard_visit(struct shard_visitor *v, const char *packed, size_t size, struct why *why);
+
+/* checked.c: the policy's verdict on records, and on shards that were made without it. */
+bool conda_record_is_allowed(const struct document_source *s, const struct conda_record *r); /* Pure. */
+/* For file_want.here. req->context: the shard's path. */
+bool conda_shard_send_checked(struct http_request *req, const struct repo *member);
 
 /* served.c: the entries of stored files, as "MAP RECORD". */
 json_t *conda_json_of(struct cursor *c); /* Reads a value of a shard. NULL: records have no use for it. */
@@ -101,6 +118,9 @@ enum err conda_hosted_names(const struct document_source *sources, unsigned coun
 /* repodata.c: repodata.json, also packed, made of all records. */
 void conda_repodata_get(struct http_request *req, const struct repo *repo, const char *folder,
                         const char *file);
+/* The same records as shards (split.h). `file`: CONDA_SHARD_LIST, or the digest of a shard in hex. */
+void conda_split_get(struct http_request *req, const struct repo *repo, const char *folder, const char *file);
+#define CONDA_SPLIT_FOLDER "allowed" /* where clients find those shards, below the subdir */
 /* True: clients of `repo` get upstream's repodata.json, because nothing is merged or left out. On the loop.
  */
 bool conda_repodata_passes(struct http_request *req, const struct repo *repo);
@@ -110,6 +130,13 @@ extern const struct document_kind conda_passed_repodata;
 /* shards.c: the list of shards, and one shard. */
 void conda_shards_get(struct http_request *req, const struct repo *repo, const char *folder);
 void conda_shard_get(struct http_request *req, const struct repo *repo, const char *folder, const char *file);
+struct shard_list { /* that is being written */
+    const char *subdir, *shards_url;
+    struct msgpack_pairs shards, info, others; /* the last two: keys of upstream that are passed on */
+};
+void conda_shard_list_init(struct shard_list *list, const char *subdir, const char *shards_url);
+enum err conda_shard_list_write(const struct shard_list *list, struct buf *ret); /* appends it, packed */
+void conda_shard_list_free(struct shard_list *list);
 struct shard_reader {
     /* Called for every package. Optional. */
     void (*each)(struct shard_reader *r, const char *package, const unsigned char digest[32]);

@@ -7,8 +7,6 @@
  *   2. conda_shards_join appends each shard's records to the maps of repodata.json (conda_maps), as JSON.
  *
  * The second step notes unknown keys in `left_out`, and the packages whose shard is absent in `missing`. */
-#include "pantera/archive.h"
-#include "pantera/base/budget.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "src/formats/conda/conda.h"
@@ -55,6 +53,7 @@ unsigned conda_shard_parts(const struct document_source *s, const struct documen
 /* --- the shards --- */
 
 struct join {
+    struct shard_visitor visitor;
     struct buf maps[CONDA_MAP_COUNT]; /* their members, in JSON */
     json_t *left_out;
     struct arena *arena;
@@ -72,54 +71,22 @@ static void member_append(struct buf *members, const char *key, json_t *value)
     json_decref(pair);
 }
 
-static void records_append(struct buf *members, struct cursor c)
+static void record_append(struct shard_visitor *v, const struct conda_map *map, struct cursor pair)
 {
-    struct msgpack_item map = msgpack_next(&c);
+    struct join *join = container_of(v, struct join, visitor);
+    json_t *key = conda_json_of(&pair), *record = conda_json_of(&pair);
 
-    for (uint32_t i = 0; map.type == MSGPACK_MAP && i < map.size && !c.bad && !budget_spent(); i++) {
-        json_t *key = conda_json_of(&c), *record = conda_json_of(&c);
-        member_append(members, json_string_value(key), record);
-        json_decref(key);
-        json_decref(record);
-    }
+    member_append(&join->maps[map - conda_maps], json_string_value(key), record);
+    json_decref(key);
+    json_decref(record);
 }
 
-/* Reads a shard, or its "v3". False: it is not valid. */
-/* NOLINTNEXTLINE(misc-no-recursion): it has two levels */
-static bool maps_read(struct join *join, struct cursor c, bool is_in_v3)
+static void unknown_note(struct shard_visitor *v, bool is_in_v3, struct span key)
 {
-    struct msgpack_item all = msgpack_next(&c);
+    struct join *join = container_of(v, struct join, visitor);
+    const char *path = arena_printf(join->arena, "%s%.*s", is_in_v3 ? "v3/" : "", (int)key.size, key.at);
 
-    for (uint32_t i = 0; all.type == MSGPACK_MAP && i < all.size && !c.bad; i++) {
-        struct msgpack_item key = msgpack_next(&c);
-        struct cursor value = c;
-        msgpack_skip(&c);
-        if (key.type != MSGPACK_TEXT)
-            return false;
-        const struct conda_map *map = conda_map_of((struct span){ key.data, key.size }, is_in_v3);
-        if (map)
-            records_append(&join->maps[map - conda_maps], value);
-        else if (!is_in_v3 && msgpack_is(&key, "v3"))
-            maps_read(join, value, true);
-        else if (msgpack_next(&value).size && !msgpack_is(&key, "removed"))
-            json_object_set_new(
-                join->left_out,
-                arena_printf(join->arena, "%s%.*s", is_in_v3 ? "v3/" : "", (int)key.size, key.data),
-                json_null());
-    }
-    return all.type == MSGPACK_MAP && !c.bad;
-}
-
-static enum err shard_read(struct join *join, const struct document_source *shard, struct why *why)
-{
-    struct buf text;
-
-    buf_init(&text, CONDA_SHARD_MOST);
-    enum err e = archive_unpack(shard->data, shard->size, &text, why);
-    if (!e && !maps_read(join, cursor_of(text.data, text.length), false))
-        e = fail(why, ERR_UPSTREAM, "a repodata shard from '%.60s' is not valid MessagePack", shard->repo);
-    buf_free(&text);
-    return e;
+    json_object_set_new(join->left_out, path, json_null());
 }
 
 static enum err join_write(const struct join *join, struct buf *ret)
@@ -141,7 +108,7 @@ enum err conda_shards_join(const struct document_source *s, struct arena *a, str
                            json_t *left_out, json_t *missing, struct why *why)
 {
     struct listed listed = { .reader = { .each = digest_note, .arena = a } };
-    struct join join = { .arena = a, .left_out = left_out };
+    struct join join = { .visitor = { record_append, unknown_note }, .arena = a, .left_out = left_out };
     enum err e = conda_shards_read(&listed.reader, s, why);
 
     if (!e && listed.count > s->part_count)
@@ -155,7 +122,7 @@ enum err conda_shards_join(const struct document_source *s, struct arena *a, str
         if (s->parts[i].is_absent)
             json_object_set_new(missing, listed.packages[i], json_true());
         else
-            e = shard_read(&join, &s->parts[i], why);
+            e = conda_shard_visit(&join.visitor, s->parts[i].data, s->parts[i].size, why);
     if (!e && join_write(&join, ret))
         e = fail(why, ERR_UPSTREAM,
                  "the shards of '%.60s' exceed %zu MiB; use a mirror that has repodata.json", s->repo,

@@ -2,17 +2,25 @@
 /* src/formats/conda/msgpack.c: reads and writes MessagePack (msgpack.h). All numbers are big-endian. */
 #include "src/formats/conda/msgpack.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "pantera/base/text.h"
 
 /* --- writing --- */
 
+static void number_store(unsigned char *ret, uint64_t value, unsigned size)
+{
+    while (size--)
+        *ret++ = (uint8_t)(value >> 8 * size);
+}
+
 static void number(struct buf *b, unsigned char head, uint64_t value, unsigned size)
 {
-    buf_u8(b, head);
-    while (size--)
-        buf_u8(b, (uint8_t)(value >> 8 * size));
+    unsigned char bytes[9] = { head };
+
+    number_store(bytes + 1, value, size);
+    (void)buf_add(b, bytes, 1 + size);
 }
 
 void msgpack_map(struct buf *b, uint32_t count)
@@ -25,15 +33,32 @@ void msgpack_array(struct buf *b, uint32_t count)
     number(b, 0xdd, count, 4);
 }
 
-void msgpack_text(struct buf *b, const char *text)
+size_t msgpack_map_begin(struct buf *b)
 {
-    size_t size = strlen(text);
+    size_t head = b->length;
 
+    msgpack_map(b, 0);
+    return head;
+}
+
+void msgpack_count_set(struct buf *b, size_t head, uint32_t count)
+{
+    if (!buf_err(b))
+        number_store((unsigned char *)b->data + head + 1, count, 4);
+}
+
+static void text_write(struct buf *b, const char *text, size_t size)
+{
     if (size < 32)
         buf_u8(b, (uint8_t)(0xa0 | size));
     else
         number(b, 0xdb, size, 4);
     (void)buf_add(b, text, size);
+}
+
+void msgpack_text(struct buf *b, const char *text)
+{
+    text_write(b, text, strlen(text));
 }
 
 void msgpack_bytes(struct buf *b, const void *data, size_t size)
@@ -50,57 +75,84 @@ static void integer(struct buf *b, int64_t value)
         number(b, value < 0 ? 0xd3 : 0xcf, (uint64_t)value, 8);
 }
 
-static bool is_hex(const char *name, const json_t *value, const char *const *hex, char ret[64],
-                   size_t *ret_size)
+void msgpack_json_key(struct buf *b, struct span key)
 {
-    const char *text = json_string_value(value);
+    struct arena a;
 
-    while (*hex && strcmp(*hex, name) != 0)
-        hex++;
-    *ret_size = text ? strlen(text) / 2 : 0;
-    return *hex && text && *ret_size <= 64 && hex_decode(text, strlen(text), ret);
+    if (!memchr(key.at, '\\', key.size)) {
+        text_write(b, key.at, key.size);
+        return;
+    }
+    arena_init(&a);
+    const char *quoted = arena_printf(&a, "\"%.*s\"", (int)key.size, key.at);
+    const char *text = span_text(&a, (struct span){ quoted, key.size + 2 });
+    msgpack_text(b, text ? text : "");
+    arena_release(&a);
 }
 
-static void object(struct buf *b, const json_t *value, const char *const *hex)
+static bool is_hex(struct span name, struct span value, const char *const *hex, char ret[64])
 {
-    const char *name;
-    json_t *member;
-    char bytes[64];
-    size_t size;
+    while (*hex && !span_is(name, *hex))
+        hex++;
+    return *hex && span_is_string(value) && value.size - 2 <= 2 * 64 &&
+           hex_decode(value.at + 1, value.size - 2, ret);
+}
 
-    msgpack_map(b, (uint32_t)json_object_size(value));
-    json_object_foreach ((json_t *)value, name, member) {
-        msgpack_text(b, name);
-        if (is_hex(name, member, hex, bytes, &size))
-            msgpack_bytes(b, bytes, size);
+static void object(struct buf *b, struct span value, const char *const *hex)
+{
+    struct span_walk members = span_walk(value);
+    size_t head = msgpack_map_begin(b);
+    uint32_t count = 0;
+    char bytes[64];
+
+    for (struct span name, member; span_next(&members, &name, &member); count++) {
+        msgpack_json_key(b, name);
+        if (is_hex(name, member, hex, bytes))
+            msgpack_bytes(b, bytes, (member.size - 2) / 2);
         else
             msgpack_json(b, member, hex);
     }
+    msgpack_count_set(b, head, count);
 }
 
-void msgpack_json(struct buf *b, const json_t *value, const char *const *hex)
+static void array(struct buf *b, struct span value, const char *const *hex)
 {
-    double real = json_real_value(value);
-    uint64_t bits;
-    json_t *item;
-    size_t i;
+    struct span_walk items = span_items(value);
+    size_t head = b->length;
+    uint32_t count = 0;
 
-    switch (json_typeof(value)) {
-    case JSON_OBJECT: object(b, value, hex); break;
-    case JSON_ARRAY:
-        msgpack_array(b, (uint32_t)json_array_size(value));
-        json_array_foreach ((json_t *)value, i, item)
-            msgpack_json(b, item, hex);
-        break;
-    case JSON_STRING: msgpack_text(b, json_string_value(value)); break;
-    case JSON_INTEGER: integer(b, json_integer_value(value)); break;
-    case JSON_REAL:
-        memcpy(&bits, &real, sizeof bits);
-        number(b, 0xcb, bits, 8);
-        break;
-    case JSON_TRUE: buf_u8(b, 0xc3); break;
-    case JSON_FALSE: buf_u8(b, 0xc2); break;
-    case JSON_NULL: buf_u8(b, 0xc0); break;
+    msgpack_array(b, 0);
+    for (struct span item; span_next_item(&items, &item); count++)
+        msgpack_json(b, item, hex);
+    msgpack_count_set(b, head, count);
+}
+
+/* The text of a valid value goes on with a delimiter or a NUL, at which the conversion stops. */
+static void json_number(struct buf *b, struct span value)
+{
+    char *end;
+    int64_t whole = strtoll(value.at, &end, 10);
+    uint64_t bits;
+
+    if (end == value.at + value.size) {
+        integer(b, whole);
+        return;
+    }
+    double real = strtod(value.at, NULL);
+    memcpy(&bits, &real, sizeof bits);
+    number(b, 0xcb, bits, 8);
+}
+
+void msgpack_json(struct buf *b, struct span value, const char *const *hex)
+{
+    switch (*value.at) {
+    case '{': object(b, value, hex); break;
+    case '[': array(b, value, hex); break;
+    case '"': msgpack_json_key(b, (struct span){ value.at + 1, value.size - 2 }); break;
+    case 't': buf_u8(b, MSGPACK_TRUE); break;
+    case 'f': buf_u8(b, MSGPACK_FALSE); break;
+    case 'n': buf_u8(b, 0xc0); break;
+    default: json_number(b, value);
     }
 }
 

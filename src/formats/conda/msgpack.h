@@ -4,19 +4,27 @@
 #ifndef FORMATS_CONDA_MSGPACK_H
 #define FORMATS_CONDA_MSGPACK_H
 
-#include <jansson.h>
-
 #include "pantera/base/buf.h"
+#include "pantera/parse/span.h"
 
 /* --- writing --- */
 
 void msgpack_map(struct buf *b, uint32_t count);   /* then `count` times a key and a value */
 void msgpack_array(struct buf *b, uint32_t count); /* then `count` values */
+/* For a map whose count is known only afterwards. Returns the `head` for msgpack_count_set. */
+size_t msgpack_map_begin(struct buf *b);
+void msgpack_count_set(struct buf *b, size_t head, uint32_t count);
 void msgpack_text(struct buf *b, const char *text);
 void msgpack_bytes(struct buf *b, const void *data, size_t size); /* up to 255 */
 /* Any JSON value. `hex`: members of objects with these names are texts in hex, and become bytes;
  * NULL-terminated. */
-void msgpack_json(struct buf *b, const json_t *value, const char *const *hex);
+void msgpack_json(struct buf *b, struct span value, const char *const *hex);
+void msgpack_json_key(struct buf *b, struct span key); /* as span_next gives it */
+
+struct msgpack_pairs { /* of a map that is being written */
+    uint32_t count;
+    struct buf bytes;
+};
 
 /* --- reading --- */
 

@@ -21,6 +21,8 @@ const struct conda_map conda_maps[CONDA_MAP_COUNT] = {
     { "v3/tar.bz2", "tar.bz2", ".tar.bz2", true },
 };
 
+const char *const conda_digest_keys[] = { "md5", "sha256", NULL };
+
 const struct conda_map *conda_map_of(struct span key, bool is_in_v3)
 {
     for (const struct conda_map *map = conda_maps; map < conda_maps + CONDA_MAP_COUNT; map++)

@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/conda/repodata.c: repodata.json (CEP 36), for clients that do not know shards. It is made when
- * somebody asks for it, and cached. A proxy passes upstream's on (passed.c), unless a policy applies. */
+ * somebody asks for it, and cached. A proxy passes upstream's on (passed.c), unless a policy applies. Under a
+ * policy the shards are made of the same records (split.c), so both forms list the same builds. */
 #include <string.h>
 
 #include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/registry/admit.h"
 #include "pantera/registry/denied.h"
 #include "pantera/registry/recall.h"
 #include "pantera/reply.h"
 #include "src/formats/conda/conda.h"
+#include "src/formats/conda/split.h"
 #include "src/formats/conda/text.h"
 
 /* In a large channel some build outgrows the cooldown every minute. Such builds are added in batches. */
@@ -33,7 +35,9 @@ struct merge {
     struct member *members;
     int count, source;                  /* source: the number of the current member */
     const struct document_source *from; /* its source */
-    struct repodata_writer *out;        /* NULL: only the owners are wanted */
+    const struct conda_map *map;        /* the current one */
+    struct repodata_writer *out;        /* takes the records; or NULL */
+    struct conda_split *split;          /* likewise. With neither, only the owners are wanted. */
     bool first;                         /* the current map is still empty */
     unsigned records;
 };
@@ -52,23 +56,31 @@ static bool is_taken(struct merge *m, const char *package)
     return true;
 }
 
-static bool is_allowed(const struct document_source *s, const struct conda_record *r)
+static bool wants_records(const struct merge *m)
 {
-    const struct index_entry entry = {
-        .package = r->name, .version = r->version, .digests = &r->digests, .released_ms = r->released_ms
-    };
+    return m->out || m->split;
+}
 
-    return index_admit(&ADMISSION_BY_POLICY, s, &entry).allowed;
+/* True if the build has appeared or left the cooldown in the last day. mamba keeps a list that long. */
+static bool is_recent(const struct document_source *s, const struct conda_record *r)
+{
+    enum { DAY_MS = 24 * 3600 * 1000 };
+
+    return r->released_ms > clock_wall_ms() - DAY_MS ||
+           (s->policy && policy_is_recent(s->policy, r->released_ms));
 }
 
 static void record_take(struct merge *m, struct span file, struct span record)
 {
     struct conda_record r;
 
-    if (conda_record_read(record, false, &r, NULL) || !is_taken(m, r.name) || !m->out ||
-        !is_allowed(m->from, &r))
+    if (conda_record_read(record, false, &r, NULL) || !is_taken(m, r.name) || !wants_records(m) ||
+        !conda_record_is_allowed(m->from, &r))
         return;
-    repodata_member(m->out, m->first, file, record);
+    if (m->split)
+        conda_split_add(m->split, m->map, file, record, &r, is_recent(m->from, &r));
+    else
+        repodata_member(m->out, m->first, file, record);
     m->first = false;
     m->records++;
 }
@@ -79,7 +91,7 @@ static void upstream_take(struct merge *m, struct repodata_reader *r, const stru
     if (repodata_enter(r, map))
         for (struct span file; span_stream_key(&r->json, &file);)
             record_take(m, file, span_stream_value(&r->json));
-    for (const struct served_entry *entry; m->out && (entry = recall_next(m->from->recall));) {
+    for (const struct served_entry *entry; wants_records(m) && (entry = recall_next(m->from->recall));) {
         const char *key = text_without_suffix(m->q->arena, path_file_name(entry->path), map->suffix);
         const char *json = entry->text + strlen(map->name) + 1;
         struct span record;
@@ -126,6 +138,7 @@ static void member_take(struct merge *m, int number, const struct conda_map *map
 
     m->source = number;
     m->from = member->source;
+    m->map = map;
     missing_take(m, member->missing);
     if (m->from->proxied)
         upstream_take(m, &member->upstream, map);
@@ -191,7 +204,7 @@ static json_t *revisions_of(const json_t *info)
 }
 
 /* Each key is from the first member that has it. */
-static void info_write(struct merge *m, const char *subdir)
+static json_t *info_merge(struct merge *m, const char *subdir)
 {
     json_t *all = json_pack("{s:s}", "subdir", subdir), *value;
     const char *key;
@@ -206,7 +219,7 @@ static void info_write(struct merge *m, const char *subdir)
         if (!json_object_get(all, "repodata_revisions"))
             json_object_set_new(all, "repodata_revisions", revisions_of(info));
     }
-    (void)buf_printf(m->out->text, "\"info\":%s,", json_text(m->q->arena, all));
+    return all;
 }
 
 static void maps_write(struct merge *m, bool is_in_v3)
@@ -248,16 +261,21 @@ static void unknown_write(struct merge *m)
 }
 
 /* A package can be in any map of a member, so the names of all members but the last are read first. */
+static void owners_find(struct merge *m)
+{
+    for (int i = 0; i < m->count - 1; i++)
+        for (const struct conda_map *map = conda_maps; map < conda_maps + CONDA_MAP_COUNT; map++)
+            member_take(m, i, map);
+}
+
 static enum err render(struct merge *m, const char *folder, bool packed, struct buf *ret, struct spool *spool)
 {
     struct repodata_writer out;
 
-    for (int i = 0; i < m->count - 1; i++)
-        for (const struct conda_map *map = conda_maps; map < conda_maps + CONDA_MAP_COUNT; map++)
-            member_take(m, i, map);
+    owners_find(m);
     repodata_begin(m->out = &out, packed, ret, spool);
-    (void)buf_puts(out.text, "{");
-    info_write(m, path_file_name(folder));
+    (void)buf_printf(out.text, "{\"info\":%s,",
+                     json_text(m->q->arena, info_merge(m, path_file_name(folder))));
     maps_write(m, false);
     (void)buf_puts(out.text, ",\n\"removed\":[],\"repodata_version\":1,\"v3\":{");
     maps_write(m, true);
@@ -268,12 +286,46 @@ static enum err render(struct merge *m, const char *folder, bool packed, struct 
     return repodata_end(&out);
 }
 
+static void list_info_write(struct merge *m, struct shard_list *list)
+{
+    const char *text = json_text(m->q->arena, info_merge(m, list->subdir));
+    struct span_walk info;
+
+    if (!text || !span_read_object(text, strlen(text), &info))
+        return;
+    for (struct span key, value; span_next(&info, &key, &value);) {
+        if (conda_info_passing(arena_strndup(m->q->arena, key.at, key.size)) != CONDA_PASS)
+            continue;
+        list->info.count++;
+        msgpack_json_key(&list->info.bytes, key);
+        msgpack_json(&list->info.bytes, value, conda_digest_keys);
+    }
+}
+
+static enum err shards_render(struct merge *m, const char *folder, struct buf *ret)
+{
+    struct conda_split split;
+    struct shard_list list;
+
+    owners_find(m);
+    conda_shard_list_init(&list, path_file_name(folder), "./" CONDA_SPLIT_FOLDER "/");
+    list_info_write(m, &list);
+    conda_split_begin(m->split = &split, m->q, ret);
+    for (const struct conda_map *map = conda_maps; map < conda_maps + CONDA_MAP_COUNT; map++)
+        for (int i = 0; i < m->count; i++)
+            member_take(m, i, map);
+    m->split = NULL;
+    enum err e = conda_split_end(&split, &list, m->answer);
+    conda_shard_list_free(&list);
+    return e;
+}
+
 static const char *content_type(bool packed)
 {
     return packed ? "application/zstd" : "application/json";
 }
 
-/* The variant: "json\n" or "zst\n", and registry_name_rules. */
+/* The variant: "json\n", "zst\n" or "shards\n", and registry_name_rules. */
 static enum err repodata_compose(const struct document_request *q, const struct document_source *sources,
                                  unsigned count, struct buf *ret, struct document_answer *answer,
                                  struct why *why)
@@ -281,24 +333,27 @@ static enum err repodata_compose(const struct document_request *q, const struct 
     struct merge m = {
         .q = q, .answer = answer, .rules = strchr(q->variant, '\n') + 1, .owners = json_object()
     };
-    bool packed = strncmp(q->variant, "zst", 3) == 0;
+    bool packed = strncmp(q->variant, "zst", 3) == 0, is_split = strncmp(q->variant, "shards", 6) == 0;
+    const char *folder = conda_folder_of(q->arena, q->path);
 
     enum err e = conda_hosted_names(sources, count, q->arena, &m.hosted, why);
     if (!e)
         e = members_open(&m, sources, count, why);
-    if (!e && (e = render(&m, conda_folder_of(q->arena, q->path), packed, ret, q->spool)))
+    if (!e && is_split && (e = shards_render(&m, folder, ret)))
+        fail(why, e, "cannot make the shards of this channel");
+    if (!e && !is_split && (e = render(&m, folder, packed, ret, q->spool)))
         fail(why, e,
              "the channel is too large for a single index; use a client that supports sharded repodata");
     if (m.records >= LARGE_RECORDS)
         answer->batch_ms = LARGE_PERIOD_MS;
-    conda_answer(answer, content_type(packed));
+    conda_answer(answer, is_split ? CONDA_SHARD_TYPE : content_type(packed));
     json_decref(m.owners);
     return members_close(&m, e, why);
 }
 
 #define REPODATA(its_name)                                                                                   \
     .name = (its_name), .catalog = true, .audience = DOCUMENT_FILTERED, .recalls = true,                     \
-    .compose = repodata_compose
+    .has_only_current_files = true, .compose = repodata_compose
 #define WHOLE(its_name) REPODATA(its_name), .limit = CONDA_REPODATA_MOST, .streamed = true, CONDA_INDEX
 
 /* Only the last form keeps a copy that upstream has lost, so repodata.json comes once more. */
@@ -358,6 +413,25 @@ bool conda_repodata_passes(struct http_request *req, const struct repo *repo)
            !registry_judges(worker_of(req), repo, NULL, NULL);
 }
 
+static struct document merged_document(struct http_request *req, const struct repo *repo, const char *folder,
+                                       const char *form)
+{
+    struct arena *a = &req->arena;
+    struct document d =
+        conda_document(a, &repodata_kind, folder, CONDA_PACKED_REPODATA, CONDA_PACKED_REPODATA);
+
+    d.variant = arena_printf(a, "%s\n%s", form, registry_name_rules(worker_of(req)->registry, a, repo));
+    return d;
+}
+
+void conda_split_get(struct http_request *req, const struct repo *repo, const char *folder, const char *file)
+{
+    struct document d = merged_document(req, repo, folder, "shards");
+
+    d.file = file;
+    registry_document(req, repo, &d, reply_fail);
+}
+
 void conda_repodata_get(struct http_request *req, const struct repo *repo, const char *folder,
                         const char *file)
 {
@@ -365,11 +439,8 @@ void conda_repodata_get(struct http_request *req, const struct repo *repo, const
     struct asked asked = { arena_strdup(a, folder), text_has_suffix(file, ".zst") };
     struct document d = conda_document(a, &conda_passed_repodata, folder, file, file);
 
-    if (req->reach || !conda_repodata_passes(req, repo)) {
-        d = conda_document(a, &repodata_kind, folder, CONDA_PACKED_REPODATA, CONDA_PACKED_REPODATA);
-        d.variant = arena_printf(a, "%s\n%s", asked.packed ? "zst" : "json",
-                                 registry_name_rules(worker_of(req)->registry, a, repo));
-    }
+    if (req->reach || !conda_repodata_passes(req, repo))
+        d = merged_document(req, repo, folder, asked.packed ? "zst" : "json");
     req->context = arena_memdup(a, &asked, sizeof asked);
     registry_document(req, repo, &d,
                       repository_kind(repo) != REPO_PROXY && conda_subdir(folder) ? empty_or_fail

@@ -2,8 +2,8 @@
 /* src/formats/conda/shards.c: sharded repodata (CEP 16): a list with the digest of each package's shard, and
  * the shards. Therefore proxies and groups of very large channels cost little.
  *
- * A shard's name is its digest, so shards are never changed. While the policy could refuse a build, there is
- * no list, and clients read repodata.json (docs/reference/formats.md). */
+ * A shard's name is its digest, so shards are never changed. While the policy could refuse a build, the list
+ * names other shards, which are made of the allowed records (split.c). */
 #include <string.h>
 
 #include "pantera/archive.h"
@@ -111,12 +111,52 @@ enum err conda_shards_read(struct shard_reader *r, const struct document_source 
     return e;
 }
 
-/* --- the merged list --- */
+/* --- writing lists --- */
 
-struct pairs { /* of a map that is being written */
-    uint32_t count;
-    struct buf bytes;
-};
+void conda_shard_list_init(struct shard_list *list, const char *subdir, const char *shards_url)
+{
+    *list = (struct shard_list){ .subdir = subdir, .shards_url = shards_url };
+    buf_init(&list->shards.bytes, CONDA_LIST_MOST);
+    buf_init(&list->info.bytes, CONDA_LIST_MOST);
+    buf_init(&list->others.bytes, CONDA_LIST_MOST);
+}
+
+void conda_shard_list_free(struct shard_list *list)
+{
+    buf_free(&list->shards.bytes);
+    buf_free(&list->info.bytes);
+    buf_free(&list->others.bytes);
+}
+
+enum err conda_shard_list_write(const struct shard_list *list, struct buf *ret)
+{
+    struct buf all;
+
+    buf_init(&all, CONDA_LIST_MOST);
+    msgpack_map(&all, 3 + list->others.count);
+    msgpack_text(&all, "version");
+    buf_u8(&all, 1);
+    msgpack_text(&all, "info");
+    msgpack_map(&all, 3 + list->info.count);
+    msgpack_text(&all, "subdir");
+    msgpack_text(&all, list->subdir);
+    msgpack_text(&all, "base_url");
+    msgpack_text(&all, "");
+    msgpack_text(&all, "shards_base_url");
+    msgpack_text(&all, list->shards_url);
+    (void)buf_add(&all, list->info.bytes.data, list->info.bytes.length);
+    msgpack_text(&all, "shards");
+    msgpack_map(&all, list->shards.count);
+    (void)buf_add(&all, list->shards.bytes.data, list->shards.bytes.length);
+    (void)buf_add(&all, list->others.bytes.data, list->others.bytes.length);
+    bool is_whole = !buf_err(&all) && !buf_err(&list->shards.bytes) && !buf_err(&list->info.bytes) &&
+                    !buf_err(&list->others.bytes);
+    enum err e = is_whole ? archive_zstd(all.data, all.length, ret) : ERR_TOO_BIG;
+    buf_free(&all);
+    return e;
+}
+
+/* --- the merged list --- */
 
 struct merge {
     struct shard_reader reader;
@@ -125,7 +165,7 @@ struct merge {
     json_t *hosted; /* conda_hosted_names */
     json_t *seen;   /* packages, and other keys after a slash */
     const struct document_source *from;
-    struct pairs shards, info, others;
+    struct shard_list list;
 };
 
 /* The first member that has a package decides, as in repodata.json. */
@@ -137,9 +177,9 @@ static void merge_each(struct shard_reader *r, const char *package, const unsign
         !name_rules_allow(m->q->variant, m->from, package, json_object_get(m->hosted, package) != NULL))
         return;
     json_object_set_new(m->seen, package, json_true());
-    m->shards.count++;
-    msgpack_text(&m->shards.bytes, package);
-    msgpack_bytes(&m->shards.bytes, digest, 32);
+    m->list.shards.count++;
+    msgpack_text(&m->list.shards.bytes, package);
+    msgpack_bytes(&m->list.shards.bytes, digest, 32);
 }
 
 /* A further map beside "shards" could list packages that the group does not take from that member. */
@@ -155,7 +195,7 @@ static void merge_other(struct shard_reader *r, bool is_info, const char *key, s
     struct merge *m = container_of(r, struct merge, reader);
     const char *path = arena_printf(r->arena, "%s/%s", is_info ? "info" : "", key);
     enum conda_passing passing = is_info ? conda_info_passing(key) : list_key_passing(key, value);
-    struct pairs *pairs = is_info ? &m->info : &m->others;
+    struct msgpack_pairs *pairs = is_info ? &m->list.info : &m->list.others;
 
     if (json_object_get(m->seen, path) || json_object_set_new(m->seen, path, json_true()))
         return;
@@ -166,34 +206,6 @@ static void merge_other(struct shard_reader *r, bool is_info, const char *key, s
     pairs->count++;
     msgpack_text(&pairs->bytes, key);
     (void)buf_add(&pairs->bytes, value.at, cursor_left(&value));
-}
-
-static enum err render(const struct merge *m, const char *subdir, struct buf *ret)
-{
-    struct buf all;
-
-    buf_init(&all, CONDA_LIST_MOST);
-    msgpack_map(&all, 3 + m->others.count);
-    msgpack_text(&all, "version");
-    buf_u8(&all, 1);
-    msgpack_text(&all, "info");
-    msgpack_map(&all, 3 + m->info.count);
-    msgpack_text(&all, "subdir");
-    msgpack_text(&all, subdir);
-    msgpack_text(&all, "base_url");
-    msgpack_text(&all, "");
-    msgpack_text(&all, "shards_base_url");
-    msgpack_text(&all, "./shards/");
-    (void)buf_add(&all, m->info.bytes.data, m->info.bytes.length);
-    msgpack_text(&all, "shards");
-    msgpack_map(&all, m->shards.count);
-    (void)buf_add(&all, m->shards.bytes.data, m->shards.bytes.length);
-    (void)buf_add(&all, m->others.bytes.data, m->others.bytes.length);
-    bool is_whole = !buf_err(&all) && !buf_err(&m->shards.bytes) && !buf_err(&m->info.bytes) &&
-                    !buf_err(&m->others.bytes);
-    enum err e = is_whole ? archive_zstd(all.data, all.length, ret) : ERR_TOO_BIG;
-    buf_free(&all);
-    return e;
 }
 
 /* The sources of a member whose upstream has the subdir, but no shards. */
@@ -239,17 +251,13 @@ static enum err list_compose(const struct document_request *q, const struct docu
                        .answer = answer,
                        .seen = json_object() };
 
-    buf_init(&m.shards.bytes, CONDA_LIST_MOST);
-    buf_init(&m.info.bytes, CONDA_LIST_MOST);
-    buf_init(&m.others.bytes, CONDA_LIST_MOST);
+    conda_shard_list_init(&m.list, path_file_name(conda_folder_of(q->arena, q->path)), "./shards/");
     enum err e = conda_hosted_names(sources, count, q->arena, &m.hosted, why);
     if (!e)
         e = members_merge(&m, sources, count, why);
     if (!e)
-        e = render(&m, path_file_name(conda_folder_of(q->arena, q->path)), ret);
-    buf_free(&m.shards.bytes);
-    buf_free(&m.info.bytes);
-    buf_free(&m.others.bytes);
+        e = conda_shard_list_write(&m.list, ret);
+    conda_shard_list_free(&m.list);
     json_decref(m.seen);
     conda_answer(answer, CONDA_SHARD_TYPE);
     return e;
@@ -272,11 +280,8 @@ void conda_shards_get(struct http_request *req, const struct repo *repo, const c
     struct document d = conda_document(a, repository_kind(repo) == REPO_GROUP ? &group_list_kind : &list_kind,
                                        folder, CONDA_SHARDS, CONDA_SHARD_LIST);
 
-    /* All subdirs or none: micromamba misses dependencies that lead from shards to repodata.json and back. */
     if (registry_judges(worker_of(req), repo, NULL, NULL)) {
-        reply_fail_text(req, ERR_NOT_FOUND,
-                        "a cooldown or a block applies to this repository, so clients fall back to "
-                        "repodata.json");
+        conda_split_get(req, repo, folder, CONDA_SHARD_LIST);
         return;
     }
     d.variant = registry_name_rules(worker_of(req)->registry, a, repo);
@@ -336,6 +341,11 @@ void conda_shard_get(struct http_request *req, const struct repo *repo, const ch
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", file);
         return;
     }
-    http_set_header(req, "Cache-Control", "max-age=31536000, immutable");
+    if (registry_judges(worker_of(req), repo, NULL, NULL)) {
+        req->context = arena_strdup(a, want.path);
+        want.here = conda_shard_send_checked;
+    } else {
+        http_set_header(req, "Cache-Control", "max-age=31536000, immutable");
+    }
     registry_file(req, repo, &want, reply_fail);
 }

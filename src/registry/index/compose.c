@@ -196,6 +196,7 @@ static void take_answer(struct composed *c, struct composing *m)
         c->partial = arena_printf(&c->arena, "%s%s%s", c->partial ? c->partial : "", c->partial ? ", " : "",
                                   m->omitted.text);
     c->answer.valid_until_ms = result_expiry(m);
+    c->answer.refusal_ends_ms = m->answer.refusal_ends_ms;
     c->answer.file_count = m->err ? 0 : m->answer.file_count;
     for (unsigned i = 0; (m->err == OK || m->err == ERR_NOT_FOUND) && i < m->count; i++)
         recall_end(m->worker, m->sources[i]->repo.id, m->request.kind, m->parts[i].recall, &c->arena,

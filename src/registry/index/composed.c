@@ -110,13 +110,14 @@ static void files_trim(uint64_t limit)
         file_evict(file_least_used(false));
 }
 
-/* Frees the large files that `made` replaces. Documents of several files stay, because clients can still ask
- * for those. */
+/* Frees the large files that `made` replaces. A document of several files stays if clients can still get
+ * those. */
 static void replaced_evict(const struct composed *made)
 {
     for (struct result_file *f = all.files, *next; f; f = next) {
         next = f->next;
-        if (!f->shared && f->documents->subject == made->subject && !f->documents->answer.file_count)
+        bool is_needed = f->documents->answer.file_count && !f->documents->kind->has_only_current_files;
+        if (!f->shared && f->documents->subject == made->subject && !is_needed)
             file_evict(f);
     }
 }

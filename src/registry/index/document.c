@@ -378,6 +378,16 @@ static void names_record(const struct gather *g)
     }
 }
 
+/* True if the result lacks the requested file, and only a batch has kept it beyond the end of a refusal. */
+static bool result_is_behind(const struct gather *g, const struct composed *c)
+{
+    const struct document *d = &g->document;
+    int64_t ends_ms = c->answer.refusal_ends_ms;
+
+    return d->file && d->kind->has_only_current_files && ends_ms > 0 && ends_ms <= clock_wall_ms() &&
+           !composed_file(c, d->file);
+}
+
 static void gather_opened(struct gather *g)
 {
     struct why why = { "" };
@@ -416,7 +426,7 @@ static void gather_opened(struct gather *g)
     gather_key(g);
     g->wait.done = on_made;
     c = composed_join(g->key, &g->wait, &g->worker->loop, &g->making);
-    if (c && !deciding_files_exist(g->worker->registry, &c->deciding)) {
+    if (c && (result_is_behind(g, c) || !deciding_files_exist(g->worker->registry, &c->deciding))) {
         composed_drop(c);
         c = composed_join(g->key, &g->wait, &g->worker->loop, &g->making);
     }

@@ -70,16 +70,25 @@ static uint64_t purge_stamp(const struct gather *g)
     return stamp;
 }
 
+/* The result would be made again for each of its files. NOT_FOUND lets clients read another form. */
+static enum err too_large_to_keep(struct why *why)
+{
+    return fail(why, ERR_NOT_FOUND, "this index is too large for the cache; raise meta.cache.index_bytes");
+}
+
 /* Answers with a file of the document, or of an earlier one that contains it. A document that was replaced
  * before a purge may describe the purged packages. */
 static void answer_file(struct gather *g, struct composed *c)
 {
     const char *name = g->document.file;
     uint64_t stamp = c->purge_stamp = purge_stamp(g);
-    struct composed *older = composed_file(c, name) ? NULL : composed_with(c->kind, g->repo.id, stamp, name);
+    bool needs_older = !composed_file(c, name) && !c->kind->has_only_current_files;
+    struct composed *older = needs_older ? composed_with(c->kind, g->repo.id, stamp, name) : NULL;
     struct why why;
 
-    if (!older && !composed_file(c, name))
+    if (c->kind->has_only_current_files && c->size > g->worker->config->cache_index_bytes / 2)
+        g->failed(g->req, too_large_to_keep(&why), &why);
+    else if (!older && !composed_file(c, name))
         g->failed(g->req, fail(&why, ERR_NOT_FOUND, "'%.200s' not found", name), &why);
     else
         composed_reply(g->req, older ? older : c, composed_file(older ? older : c, name), NULL, g->failed);

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Packages, requests and the real client of the format conda."""
 import hashlib
+import io
 import json
 import os
 import subprocess
@@ -58,6 +59,47 @@ def msgpack(value):
     return head + len(data).to_bytes(2, "big") + data
 
 
+def unpacked(stream):
+    """Reads the MessagePack that the node and `msgpack` write for records."""
+    head = stream.read(1)[0]
+    if head < 0x80:
+        return head
+    if head in (0xC0, 0xC2, 0xC3):
+        return {0xC0: None, 0xC2: False, 0xC3: True}[head]
+    if head < 0xC0:
+        return stream.read(head - 0xA0).decode()
+    widths = {0xC4: 1, 0xC5: 2, 0xCF: 8, 0xDA: 2, 0xDB: 4, 0xDC: 2, 0xDD: 4, 0xDE: 2, 0xDF: 4}
+    number = int.from_bytes(stream.read(widths[head]), "big")
+    if head in (0xC4, 0xC5):
+        return stream.read(number).hex()
+    if head in (0xDA, 0xDB):
+        return stream.read(number).decode()
+    if head in (0xDC, 0xDD):
+        return [unpacked(stream) for _ in range(number)]
+    return number if head == 0xCF else {unpacked(stream): unpacked(stream) for _ in range(number)}
+
+
+def shard_paths(place, repo, subdir="noarch"):
+    """The path of each package's shard, by the current list."""
+    packed = place.get(repo, f"{subdir}/repodata_shards.msgpack.zst").body
+    index = unpacked(io.BytesIO(zstd(packed, "-d")))
+    folder = index["info"]["shards_base_url"].removeprefix("./")
+    return {name: f"{subdir}/{folder}{digest}.msgpack.zst" for name, digest in index["shards"].items()}
+
+
+def shard_at(place, repo, path):
+    """Also checks its digest. Bytes are given in hex."""
+    packed = place.get(repo, path).body
+    assert path.endswith(f"/{hashlib.sha256(packed).hexdigest()}.msgpack.zst")
+    return unpacked(io.BytesIO(zstd(packed, "-d")))
+
+
+def records_in(index):
+    """Of repodata.json or of a shard, by map and key."""
+    maps = {"packages": index["packages"], "packages.conda": index["packages.conda"], **index.get("v3", {})}
+    return {(name, key): record for name, records in maps.items() for key, record in records.items()}
+
+
 def build(name, version, days=30, number="0", file=None, **more):
     """The name of a file, its bytes and its record."""
     data = package(name, version, version, build=number)
@@ -110,9 +152,8 @@ def publish(up, builds, form="repodata.json", folder="noarch", base=None):
 
 def versions(place, repo, package):
     """As repodata.json lists them."""
-    index = place.get(repo, "noarch/repodata.json").json()
-    maps = [index["packages"], index["packages.conda"], *index.get("v3", {}).values()]
-    return sorted(r["version"] for records in maps for r in records.values() if r["name"] == package)
+    records = records_in(place.get(repo, "noarch/repodata.json").json())
+    return sorted(r["version"] for r in records.values() if r["name"] == package)
 
 
 def upload(place, name, version, subdir="noarch", **more):

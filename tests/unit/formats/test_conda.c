@@ -26,17 +26,20 @@ static void file_names_are_divided(void **state)
 static void written_values_are_read(void **state)
 {
     static const char *const hex[] = { "md5", NULL };
-    json_t *value = json_pack("{s:s, s:[i, I, f, b, n], s:{}}", "md5", "00ff", "list", -5,
-                              (json_int_t)1 << 40, 1.5, 1, "a name with more than 31 characters");
+    static const char json[] =
+        "{\"m\\u0064\":\"\\n\",\"md5\":\"00ff\",\"list\":[-5,1099511627776,1.5,true,null],"
+        "\"a name with more than 31 characters\":{}}";
     struct buf b;
 
     buf_init(&b, 1000);
-    msgpack_json(&b, value, hex);
+    msgpack_json(&b, (struct span){ json, sizeof json - 1 }, hex);
     struct cursor c = cursor_of(b.data, b.length), whole = c;
     msgpack_skip(&whole);
     assert_false(whole.bad);
     assert_int_equal(cursor_left(&whole), 0);
-    assert_int_equal(msgpack_next(&c).size, 3);
+    assert_int_equal(msgpack_next(&c).size, 4);
+    struct msgpack_item escaped_key = msgpack_next(&c), escaped_text = msgpack_next(&c);
+    assert_true(msgpack_is(&escaped_key, "md") && msgpack_is(&escaped_text, "\n"));
     struct msgpack_item name = msgpack_next(&c), bytes = msgpack_next(&c);
     assert_true(msgpack_is(&name, "md5"));
     assert_int_equal(bytes.type, MSGPACK_BYTES);
@@ -49,7 +52,6 @@ static void written_values_are_read(void **state)
         assert_true(c.bad);
     }
     buf_free(&b);
-    json_decref(value);
 }
 
 int main(void)

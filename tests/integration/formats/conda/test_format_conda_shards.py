@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A shard's name is its digest, so clients read repodata.json while a block or a cooldown applies."""
+"""A shard's name is its digest, so a block or a cooldown gives clients other shards."""
 
 import hashlib
+import json
 import os
 import subprocess
 import threading
@@ -10,9 +11,22 @@ import time
 import pytest
 
 import tools
-from conda_kit import SHARD_LIST, build, install, micromamba_creates, msgpack, publish, upload, versions
+from conda_kit import (
+    SHARD_LIST,
+    build,
+    install,
+    micromamba_creates,
+    msgpack,
+    publish,
+    records_in,
+    shard_at,
+    shard_paths,
+    upload,
+    versions,
+)
 from condas import zstd
-from format_bench import WEEK
+from fake_clock import Clock
+from format_bench import WEEK, Bench
 from pantera import PASSWORD, USER
 
 
@@ -21,49 +35,145 @@ def _place(bench):
     return bench.repositories("conda")
 
 
-def shard_name(place, repo, package):
-    names = zstd(place.get(repo, SHARD_LIST).body, "-d")
-    return names[names.index(package.encode() + b"\xc4\x20") + len(package) + 2 :][:32].hex()
+def versions_at(place, repo, path):
+    return sorted(record["version"] for record in records_in(shard_at(place, repo, path)).values())
 
 
-def has_shards(place, repo, package):
-    """Also checks the digest of the package's shard."""
-    status = place.admin.repo("GET", f"/{repo}/{SHARD_LIST}").status
-    if status != 200:
-        assert status == 404
-        return False
-    name = shard_name(place, repo, package)
-    assert hashlib.sha256(place.get(repo, f"noarch/shards/{name}.msgpack.zst").body).hexdigest() == name
-    return True
+def sharded_versions(place, repo, package):
+    return versions_at(place, repo, shard_paths(place, repo)[package])
 
 
-def test_a_block_takes_the_shards_of_every_subdir_away(place):
-    publish(place.up, [build("tool", "1.0"), build("tool", "2.0")], "shards")
-    publish(place.up, [build("lib", "1.0")], "shards", "linux-64")
+def test_a_block_leaves_its_builds_out_of_the_shards(place):
+    builds = [build("tool", "1.0"), build("tool", "2.0")]
+    publish(place.up, builds, "shards")
     for version in "1.0", "2.0":
         assert upload(place, "ours", version).status == 201
     asked = [(place.proxy, "tool"), (place.group, "tool"), (place.hosted, "ours"), (place.group, "ours")]
-    assert [has_shards(place, *one) for one in asked] == [True] * 4
-    place.block("lib", "1.0")
-    assert [has_shards(place, *one) for one in asked] == [False] * 4
-    place.block("tool", "2.0")
+    assert [sharded_versions(place, *one) for one in asked] == [["1.0", "2.0"]] * 4
+    place.bench.block(digest=builds[1][2]["sha256"])
     place.block("ours", "2.0")
+    assert [sharded_versions(place, *one) for one in asked] == [["1.0"]] * 4
     assert [versions(place, *one) for one in asked] == [["1.0"]] * 4
+    place.block("tool", "1.0")
+    assert list(shard_paths(place, place.group)) == ["ours"]
     place.bench.unblock()
-    assert [has_shards(place, *one) for one in asked] == [True] * 4
+    assert [sharded_versions(place, *one) for one in asked] == [["1.0", "2.0"]] * 4
 
 
-@pytest.mark.parametrize("forms", [["shards"], ["shards", "repodata.json.zst"]], ids=" and ".join)
-def test_a_cooldown_takes_the_shards_away_and_leaves_young_builds_out(place, forms):
+@pytest.mark.parametrize("form", ["shards", "repodata.json", "repodata.json.zst"])
+def test_a_cooldown_leaves_young_builds_out_of_the_shards(place, form):
     builds = [build("tool", "1.0", 300), build("tool", "3.0", 1)]
     place.configure_proxy(cooldown=WEEK)
     for more, listed in ([], ["1.0"]), ([build("tool", "2.0", 30)], ["1.0", "2.0"]):
-        for form in forms:
-            publish(place.up, builds + more, form)
+        publish(place.up, builds + more, form)
         for repo in place.proxy, place.group:
-            assert b"fall back to repodata.json" in place.get(repo, SHARD_LIST, 404).body
-            assert versions(place, repo, "tool") == listed
-    assert bool(place.bench.asked("/shards/")) == (forms == ["shards"])
+            assert sharded_versions(place, repo, "tool") == versions(place, repo, "tool") == listed
+
+
+def plain_record(name, version, days=30, **more):
+    stamp = int((time.time() - days * 86400) * 1000)
+    return {"name": name, "version": version, "build": "0", "build_number": 0, "timestamp": stamp, **more}
+
+
+def test_the_shards_have_exactly_the_records_of_repodata(place):
+    """The packages take turns, and have more text than the node keeps in memory."""
+    index = {"packages": {}, "packages.conda": {}, "v3": {"conda": {}}}
+    maps = [index["packages"], index["packages.conda"], index["v3"]["conda"]]
+    for n in range(1200):
+        name = "large" if n < 300 else f"p{n % 7}"
+        more = {"md5": f"{n:032x}", "x": [None, True, {'a"b': "caf\xe9\n"}], "text": "x" * 6000}
+        maps[n % 3][f"{name}-{n}-0"] = plain_record(name, str(n), 1 if n % 10 == 0 else 30, **more)
+    place.up.files["noarch/repodata.json"] = json.dumps(index).encode()
+    place.configure_proxy(cooldown=WEEK)
+    assert upload(place, "p3", "1.0").status == 201
+    expected = records_in(place.get(place.group, "noarch/repodata.json").json())
+    assert 900 < len(expected) < 1080
+    for name, path in shard_paths(place, place.group).items():
+        for key, record in records_in(shard_at(place, place.group, path)).items():
+            assert (record["name"], record) == (name, expected.pop(key))
+    assert not expected
+
+
+@pytest.mark.parametrize("cooldown", [{"enabled": False}, WEEK], ids=["no policy", "a cooldown"])
+@pytest.mark.parametrize("is_down", [False, True], ids=["up", "down"])
+def test_an_older_list_leads_only_to_shards_without_blocked_builds(place, cooldown, is_down):
+    place.configure_proxy(cooldown=cooldown)
+    for form in "shards", "repodata.json.zst":
+        publish(place.up, [build("tool", "1.0"), build("tool", "2.0"), build("lib", "1.0")], form)
+    for name, version in ("ours", "1.0"), ("ours", "2.0"), ("other", "1.0"):
+        assert upload(place, name, version).status == 201
+    older = shard_paths(place, place.group)
+    for path in *older.values(), "noarch/repodata.json":
+        place.get(place.group, path)
+    if is_down:
+        place.up.every = place.up.status(500)
+    place.block("tool", "2.0")
+    place.block("ours", "2.0")
+    for name in "tool", "ours":
+        assert "immutable" not in place.get(place.group, older[name], 404).headers.get("Cache-Control", "")
+        assert sharded_versions(place, place.group, name) == ["1.0"]
+    for name in "lib", "other":
+        assert versions_at(place, place.group, older[name]) == ["1.0"]
+
+
+def test_upstreams_shard_is_checked_before_its_first_download(place):
+    publish(place.up, [build("tool", "1.0"), build("tool", "2.0", 1), build("lib", "1.0")], "shards")
+    older = shard_paths(place, place.proxy)
+    place.configure_proxy(cooldown=WEEK)
+    assert b"a cooldown or a block" in place.get(place.proxy, older["tool"], 404).body
+    assert versions_at(place, place.proxy, older["lib"]) == ["1.0"]
+
+
+def test_an_older_list_works_after_builds_have_left_the_cooldown(make_bench, tmp_path):
+    clock = Clock(tmp_path)
+    place = make_bench(env=clock.env).repositories("conda")
+    publish(place.up, [build("tool", "1.0"), build("tool", "2.0", 6.5), build("tool", "3.0", 6.4)])
+    place.configure_proxy(cooldown=WEEK)
+    older = shard_paths(place, place.group)["tool"]
+    place.bench.skip_days(clock, 1)
+    place.admin = place.bench.admin
+    assert sharded_versions(place, place.group, "tool") == ["1.0", "2.0", "3.0"]
+    assert versions_at(place, place.group, older) == ["1.0"]
+
+
+@pytest.mark.long
+def test_a_large_result_catches_up_with_a_later_list(make_bench, tmp_path):
+    """The group stands for another node, which has made its list later in the same ten minutes."""
+    clock = Clock(tmp_path)
+    place = make_bench(env=clock.env).repositories("conda")
+    start = (time.time() // 600 + 1) * 600
+    records = {f"p{n // 100}-{n}-0.conda": plain_record(f"p{n // 100}", str(n)) for n in range(100001)}
+    records["tool-1-0.conda"] = plain_record("tool", "1", timestamp=int(start + 240 - 7 * 86400) * 1000)
+    place.up.files["noarch/repodata.json"] = json.dumps({"packages.conda": records}).encode()
+    place.configure_proxy(cooldown=WEEK)
+    for moment, repo in (start, place.proxy), (start + 300, place.group):
+        clock.set(f"{int(moment - time.time()) + 2:+}")
+        paths = shard_paths(place, repo)
+    assert versions_at(place, place.proxy, paths["tool"]) == ["1"]
+
+
+def test_any_node_serves_the_shards_of_another_nodes_list(make_cluster):
+    first, second, _ = make_cluster().nodes
+    bench = Bench(first, first.admin())
+    try:
+        place = bench.repositories("conda")
+        publish(place.up, [build("tool", "1.0", 300), build("tool", "2.0"), build("tool", "3.0", 1)])
+        place.configure_proxy(cooldown=WEEK)
+        path = shard_paths(place, place.group)["tool"]
+        place.admin = second.admin()
+        assert versions_at(place, place.group, path) == ["1.0", "2.0"]
+        place.block("tool", "2.0")
+        place.get(place.group, path, 404)
+    finally:
+        bench.close()
+
+
+def test_a_channel_too_large_for_the_cache_has_no_shards(make_bench):
+    place = make_bench({"cache": {"index_bytes": "64MiB"}}).repositories("conda")
+    records = {f"p{n}-1-0.conda": plain_record(f"p{n}", "1", text="x" * 30000) for n in range(1200)}
+    place.up.files["noarch/repodata.json"] = json.dumps({"packages.conda": records}).encode()
+    place.configure_proxy(cooldown=WEEK)
+    assert b"meta.cache.index_bytes" in place.get(place.proxy, SHARD_LIST, 404).body
 
 
 def test_too_many_shards_without_repodata_are_an_error_and_not_an_empty_channel(place):
@@ -77,7 +187,7 @@ def test_a_missing_shard_costs_only_its_package_which_no_other_member_replaces(p
     second = place.name + "-second"
     publish(place.up, [build("tool", "1.0"), build("lost", "1.0")], "shards")
     publish(place.up, [build("lost", "9.0")], "shards", "b/noarch")
-    del place.up.files[f"noarch/shards/{shard_name(place, place.proxy, 'lost')}.msgpack.zst"]
+    del place.up.files[shard_paths(place, place.proxy)["lost"]]
     place.configure_proxy(cooldown=WEEK)
     place.configure_proxy(second, remotes=[{"url": place.up.url + "/b"}])
     place.configure_group(members=[place.proxy, second])
