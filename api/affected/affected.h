@@ -66,8 +66,9 @@ struct affected {
     bool has_skipped_members; /* of a campaign or a file name, so an empty answer proves nothing */
     json_t *digests;          /* of questions and campaigns, as keys with DIGEST_PREFIX */
     json_t *tagged_images;    /* digest → {certain, tags}: what the tags among the questions stand for */
-    json_t *asked_versions;   /* id in `downloads`, for LIST_DOWNLOADS → true unless it is ambiguous */
-    enum err name_err;        /* the name looks wrong, so "nobody" would mislead */
+    json_t *narrowed_tags;  /* ids in `downloads`, as keys: these tags stand for only some of their images */
+    json_t *asked_versions; /* id in `downloads`, for LIST_DOWNLOADS → true unless it is ambiguous */
+    enum err name_err;      /* the name looks wrong, so "nobody" would mislead */
     struct contents_search *contents;
     struct download_search *downloads;
     struct spread *spread; /* NULL: the caller may not read the audit log */
@@ -119,13 +120,15 @@ struct download_match {
 struct download_match download_match(const struct download_record *d, const struct download_label *label);
 /* Takes the label's item. */
 void affected_downloads_want(struct affected *f, int64_t version_id, struct download_label label);
+/* A version's id as the key of a JSON object. */
+const char *affected_version_key(const struct affected *f, int64_t version_id);
 /* The version's value in f->asked_versions, or NULL. */
 const json_t *affected_asked_version(const struct affected *f, int64_t version_id);
 void affected_downloads_list(struct affected *f);
 
-/* image_tags.c. Note the tags of each name first, and then ask once for the pulls of their images. */
+/* image_tags.c. Note a package's tags before searching for it, and finally ask for the images' pulls. */
 struct block_subject;
-void tagged_images_note(struct affected *f, const struct block_subject *wanted, bool is_synonym);
+void tagged_images_note(struct affected *f, const struct block_subject *wanted);
 void tagged_images_search(struct affected *f);
 
 /* digests.c */

@@ -27,21 +27,22 @@ struct listing {
     struct summary downloads, pulls;
 };
 
-static const char *version_key(const struct affected *f, int64_t version_id)
+const char *affected_version_key(const struct affected *f, int64_t version_id)
 {
     return arena_printf(f->arena, "%lld", (long long)version_id);
 }
 
 const json_t *affected_asked_version(const struct affected *f, int64_t version_id)
 {
-    return json_object_get(f->asked_versions, version_key(f, version_id));
+    return json_object_get(f->asked_versions, affected_version_key(f, version_id));
 }
 
 void affected_downloads_want(struct affected *f, int64_t version_id, struct download_label label)
 {
     json_in(f->arena, label.item);
     if (label.list == LIST_DOWNLOADS)
-        json_object_set_new(f->asked_versions, version_key(f, version_id), json_boolean(!label.is_ambiguous));
+        json_object_set_new(f->asked_versions, affected_version_key(f, version_id),
+                            json_boolean(!label.is_ambiguous));
     download_search_add(f->downloads, version_id, arena_memdup(f->arena, &label, sizeof label));
     for (unsigned i = 0; i < label.twin_count; i++)
         download_search_add(f->downloads, label.twin_ids[i], NULL);

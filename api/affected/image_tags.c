@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A tag stands for its image, as it does in a block. This file finds those who pulled that image by its
- * digest or under another tag. If a tag has had several images, it stands for the blocked one, or else
- * possibly for each of them. */
+/* A tag stands for its image, as it does in a block. If it has had several images, it stands for the blocked
+ * one, or else possibly for each of them. Every pull is recorded under its digest, so this file finds those
+ * who pulled these images under any name. */
 #include <string.h>
 
 #include "api/affected/affected.h"
@@ -10,6 +10,7 @@
 #include "pantera/meta/artifacts/content_history.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/policy/block_part.h"
+#include "pantera/meta/policy/notation.h"
 #include "pantera/meta/policy/third_party.h"
 #include "pantera/meta/repositories/format.h"
 
@@ -19,7 +20,6 @@ struct tag_search {
     struct affected *affected;
     const struct block_subject *wanted;
     const char *tag;
-    bool is_synonym;
     json_t *tag_ids; /* under which its own pulls are recorded, one for each repository */
     json_t *blocked; /* as keys, the digests that blocks of the tag cover */
     json_t *images;  /* digest → true if the tag has had no other image in that repository */
@@ -51,15 +51,12 @@ static void on_digest(const char *digest, void *arg)
     json_object_set_new(s->images, digest, json_boolean(!s->has_moved || json_flag_at(s->images, digest)));
 }
 
-static void repository_search(struct tag_search *s, const struct search_repo *repo)
+static void name_search(struct tag_search *s, const struct search_repo *repo, const char *name)
 {
     struct affected *f = s->affected;
-    const char *name = s->wanted->key, *path = image_reference_path(f->arena, name, s->tag);
+    const char *path = image_reference_path(f->arena, name, s->tag);
 
-    if (strcmp(type_family(f->arena, repo->type), s->wanted->kind) != 0 ||
-        !job_readable_repo(f->job, repo->id, path, name))
-        return;
-    if (s->is_synonym && !repository_is_third_party(f->reader, repo->id, repo->type))
+    if (!job_readable_repo(f->job, repo->id, path, name))
         return;
     int64_t id = downloaded_version_id(f->reader, repo->id, s->wanted->kind, name, s->tag);
     if (id)
@@ -67,6 +64,18 @@ static void repository_search(struct tag_search *s, const struct search_repo *re
     s->has_moved = path_was_reused(f->reader, repo->id, path);
     s->has_ever_moved |= s->has_moved;
     path_digests_each(f->reader, repo->id, path, on_digest, s);
+}
+
+static void repository_search(struct tag_search *s, const struct search_repo *repo)
+{
+    struct affected *f = s->affected;
+
+    if (strcmp(type_family(f->arena, repo->type), s->wanted->kind) != 0)
+        return;
+    const char *synonym = package_synonym(f->arena, s->wanted->kind, s->wanted->key);
+    name_search(s, repo, s->wanted->key);
+    if (synonym && repository_is_third_party(f->reader, repo->id, repo->type))
+        name_search(s, repo, synonym);
 }
 
 /* Blocks know the platforms of an image too. They cover all repositories, so not every caller may ask. */
@@ -78,8 +87,7 @@ static void blocks_search(struct tag_search *s)
     };
 
     blocks_of_package(f->reader, of_tag.kind, of_tag.key, true, on_block, s);
-    if (!s->is_synonym)
-        parts_add(s, block_present_images(f->reader, f->arena, &of_tag), s->images, !s->has_ever_moved);
+    parts_add(s, block_present_images(f->reader, f->arena, &of_tag), s->images, !s->has_ever_moved);
 }
 
 static void image_note(const struct tag_search *s, const char *digest, bool is_certain)
@@ -92,6 +100,19 @@ static void image_note(const struct tag_search *s, const char *digest, bool is_c
     json_array_extend(json_object_get(image, "tags"), s->tag_ids);
     if (is_certain)
         json_object_set_new(image, "certain", json_true());
+}
+
+/* The tag's own downloads do not say which image a client got, so only those of the digests count. */
+static void tag_narrow(struct tag_search *s)
+{
+    const json_t *id;
+    size_t i;
+
+    json_array_foreach (s->tag_ids, i, id)
+        json_object_set_new(s->affected->narrowed_tags,
+                            affected_version_key(s->affected, json_integer_value(id)), json_null());
+    json_array_clear(s->tag_ids);
+    json_object_clear(s->images);
 }
 
 static void tag_note(struct tag_search s)
@@ -107,22 +128,23 @@ static void tag_note(struct tag_search s)
         repository_search(&s, &f->job->repos[i]);
     if (f->sees_all_repos)
         blocks_search(&s);
-    if (s.has_ever_moved && f->spread)
+    if (s.has_ever_moved && json_object_size(s.blocked) > 0)
+        tag_narrow(&s);
+    else if (s.has_ever_moved && f->spread)
         json_object_set_new(f->gaps.reused, arena_printf(f->arena, "%s@%s", s.wanted->package, s.tag),
                             json_null());
-    json_t *meant = s.has_ever_moved && json_object_size(s.blocked) > 0 ? s.blocked : s.images;
-    json_object_update(meant, s.blocked);
-    json_object_foreach (meant, digest, is_certain)
+    json_object_update(s.images, s.blocked);
+    json_object_foreach (s.images, digest, is_certain)
         image_note(&s, digest, json_is_true(is_certain));
 }
 
 /* Tags have no order, so a range is a list of tags and digests. */
-void tagged_images_note(struct affected *f, const struct block_subject *wanted, bool is_synonym)
+void tagged_images_note(struct affected *f, const struct block_subject *wanted)
 {
     for (char *rest = arena_strdup(f->arena, wanted->versions); rest;) {
         const char *tag = strsep(&rest, " |");
         if (*tag && !strpbrk(tag, "*:"))
-            tag_note((struct tag_search){ f, wanted, tag, is_synonym });
+            tag_note((struct tag_search){ f, wanted, tag });
     }
 }
 

@@ -176,6 +176,8 @@ static void on_downloaded(const struct downloaded_version *v, void *arg)
     s->is_seen = true;
     if (!is_namesake && repo && !proxy_is_meant(s, repo->id))
         return;
+    if (json_object_get(f->narrowed_tags, affected_version_key(f, v->id)))
+        return;
     bool is_ambiguous = f->spread && !is_namesake && path_was_reused(f->reader, v->repo_id, v->path);
     if (is_ambiguous)
         json_object_set_new(
@@ -222,8 +224,6 @@ static void name_search(struct package_search *s)
     package_find(f->reader, f->arena, wanted->kind, wanted->key, on_stored, s);
     if (f->sees_downloads)
         downloaded_versions_each(f->reader, wanted->kind, wanted->key, wanted->versions, on_downloaded, s);
-    if (f->sees_downloads && s->is_named && type_has_images(wanted->kind))
-        tagged_images_note(f, wanted, s->is_synonym);
     if (f->sees_downloads && f->sees_all_repos)
         download_versions_each(f->reader, wanted->kind, wanted->key, on_downloaded_version, s);
 }
@@ -300,6 +300,8 @@ static void package_search(struct affected *f, const char *key, const json_t *pa
 
     s.wanted.key = package_key(f->arena, wanted->kind, wanted->package);
     json_object_clear(f->gaps.other_versions);
+    if (f->sees_downloads && s.is_named && type_has_images(wanted->kind))
+        tagged_images_note(f, wanted);
     name_search(&s);
     synonym_search(&s);
     binaries_search(&s);

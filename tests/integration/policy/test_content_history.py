@@ -145,7 +145,25 @@ def test_a_tag_stands_for_its_image(admin):
     assert exposed(admin, "docker:tool:latest") == dict.fromkeys((*victims, "by-fix"), "possibly")
 
     cli("block", "add", "docker:tool:latest", "--reason", "worm")
-    assert exposed(admin, "docker:tool:latest") == {"by-fix": "certainly", "by-alias": "possibly"}
+    assert exposed(admin, "docker:tool:latest") == {"by-fix": "certainly"}
+
+
+def move_tag(admin, repo, content, tag="latest"):
+    """Pushes an image, and lets a new client pull the tag. Returns the digest."""
+    assert Docker().publish(admin, repo, repo, tag, f"{repo} {content}").status < 300
+    return sha(fetch(admin, f"{repo}-{content}", f"/v2/{repo}/{repo}/manifests/{tag}", f"docker:{repo}"))
+
+
+def test_containing_a_blocked_tag_spares_the_clients_of_its_earlier_images(admin):
+    cli = admin_cli(admin.node)
+    put_repo(admin, "moving", "docker")
+    move_tag(admin, "moving", "old")
+    bad = move_tag(admin, "moving", "bad")
+    cli("block", "add", "docker:moving:latest", "--reason", "worm")
+    listed = downloads(admin, "docker:moving:latest")
+    assert [(item["user"], item["version"]) for item in listed] == [("moving-bad", bad)]
+    done = cli.json("contain", "docker:moving:latest", "--reason", "worm", "--yes")
+    assert [item["name"] for item in done["credentials"]] == ["moving-bad"]
 
 
 def test_former_content_is_forgotten_with_the_downloads(make_node):
