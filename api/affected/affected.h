@@ -34,10 +34,12 @@ struct affected_gaps {
     int64_t dropped, dropped_images;
     int64_t hosted_downloads;
     int64_t oldest_scan_ms;
-    bool lacks_sources; /* source_packages_are_missing */
-    bool has_layer;     /* a digest is that of an image's layer */
-    bool lacks_history; /* a digest's files may have been removed before that was recorded */
-    json_t *reused;     /* versions that were asked for by name, and have had several contents */
+    bool lacks_sources;      /* source_packages_are_missing */
+    bool has_layer;          /* a digest is that of an image's layer */
+    bool lacks_history;      /* a digest's files may have been removed before that was recorded */
+    json_t *reused;          /* versions that were asked for by name, and have had several contents */
+    struct tag_survey *tags; /* of the tags among the questions */
+    unsigned tag_count;
     json_t *unchecked_families, *scanned_families;
     json_t *ids_without_cve; /* of findings in scans */
     json_t *hosted_repos, *unseen_names;

@@ -11,6 +11,7 @@
 #include "pantera/base/url_mask.h"
 #include "pantera/meta/advisories/age.h"
 #include "pantera/meta/fleet/workload.h"
+#include "pantera/meta/policy/tag_survey.h"
 #include "pantera/meta/repositories/image_type.h"
 
 enum { NAMES_SHOWN = 8, AGENTS_SHOWN = 20, FILES_COUNTED_MAX = 2000, DATE_BYTES = 32 };
@@ -283,10 +284,33 @@ static void digest_gaps(struct affected *f)
         gap_add(f, "digests", "which images have this layer, and who has pulled them; ask for those images");
 }
 
+static void tag_gaps(struct affected *f)
+{
+    json_t *checked = json_in(f->arena, json_copy(f->tagged_images));
+
+    json_object_update(checked, f->digests);
+    for (unsigned i = 0; i < f->gaps.tag_count; i++) {
+        const struct tag_survey *tag = &f->gaps.tags[i];
+        const char *rolled_back = former_images_text(f->arena, tag->rolled_back, NULL, 0);
+        const char *others = former_images_text(f->arena, tag->others, checked, 0);
+        if (rolled_back)
+            gap_add(f, "rollback",
+                    "the images that %s named before it was rolled back: %s. Its block may cover the good "
+                    "image, so ask for the bad one's digest",
+                    tag->title, rolled_back);
+        else if (others)
+            gap_add(f, "other_images",
+                    "the images of %s that its block does not cover: %s. If the bad image was replaced "
+                    "before the block, ask for its digest",
+                    tag->title, others);
+    }
+}
+
 void affected_gaps_describe(struct affected *f)
 {
     name_gaps(f);
     digest_gaps(f);
+    tag_gaps(f);
     content_gaps(f);
     archive_gaps(f);
     if (json_array_size(f->advisories)) {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A tag stands for its image, as it does in a block. If it has had several images, it stands for the blocked
  * one, or else possibly for each of them. Every pull is recorded under its digest, so this file finds those
- * who pulled these images under any name. */
+ * who pulled these images under any name. gaps.c names the images that a tag leaves out. */
 #include <string.h>
+#include <sys/param.h>
 
 #include "api/affected/affected.h"
 #include "pantera/base/clock.h"
@@ -11,6 +12,7 @@
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/policy/block_part.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/policy/tag_survey.h"
 #include "pantera/meta/policy/third_party.h"
 #include "pantera/meta/repositories/format.h"
 
@@ -20,11 +22,11 @@ struct tag_search {
     struct affected *affected;
     const struct block_subject *wanted;
     const char *tag;
-    json_t *tag_ids; /* under which its own pulls are recorded, one for each repository */
-    json_t *blocked; /* as keys, the digests that blocks of the tag cover */
-    json_t *images;  /* digest → true if the tag has had no other image in that repository */
-    bool has_moved;  /* in the present repository */
-    bool has_ever_moved;
+    json_t *tag_ids;    /* under which its own pulls are recorded, one for each repository */
+    json_t *blocked;    /* as keys, the digests that blocks of the tag cover */
+    json_t *images;     /* digest → true if the tag has had no other image in that repository */
+    int64_t blocked_ms; /* the date of the first of those blocks */
+    bool has_moved;     /* in any repository */
 };
 
 static void parts_add(const struct tag_search *s, struct block_parts parts, json_t *images, bool is_certain)
@@ -38,17 +40,14 @@ static void parts_add(const struct tag_search *s, struct block_parts parts, json
 
 static void on_block(const struct block *b, void *arg)
 {
-    const struct tag_search *s = arg;
+    struct tag_search *s = arg;
+    json_t *covered = json_in(s->affected->arena, json_object());
 
     if (b->until_ms > clock_wall_ms())
-        parts_add(s, block_parts_of(s->affected->reader, s->affected->arena, b), s->blocked, true);
-}
-
-static void on_digest(const char *digest, void *arg)
-{
-    const struct tag_search *s = arg;
-
-    json_object_set_new(s->images, digest, json_boolean(!s->has_moved || json_flag_at(s->images, digest)));
+        parts_add(s, block_parts_of(s->affected->reader, s->affected->arena, b), covered, true);
+    if (json_object_size(covered) > 0)
+        s->blocked_ms = MIN(s->blocked_ms, b->created_ms);
+    json_object_update(s->blocked, covered);
 }
 
 static void name_search(struct tag_search *s, const struct search_repo *repo, const char *name)
@@ -61,9 +60,13 @@ static void name_search(struct tag_search *s, const struct search_repo *repo, co
     int64_t id = downloaded_version_id(f->reader, repo->id, s->wanted->kind, name, s->tag);
     if (id)
         json_array_append_new(s->tag_ids, json_integer(id));
-    s->has_moved = path_was_reused(f->reader, repo->id, path);
-    s->has_ever_moved |= s->has_moved;
-    path_digests_each(f->reader, repo->id, path, on_digest, s);
+    const struct path_contents history = path_contents(f->reader, f->arena, repo->id, path);
+    bool has_moved = path_was_reused(f->reader, repo->id, path);
+    for (unsigned i = 0; i < history.count; i++) {
+        const char *digest = history.list[i].digest;
+        json_object_set_new(s->images, digest, json_boolean(!has_moved || json_flag_at(s->images, digest)));
+    }
+    s->has_moved |= has_moved;
 }
 
 static void repository_search(struct tag_search *s, const struct search_repo *repo)
@@ -78,16 +81,24 @@ static void repository_search(struct tag_search *s, const struct search_repo *re
         name_search(s, repo, synonym);
 }
 
+static struct block block_of_tag(const struct tag_search *s)
+{
+    return (struct block){ .kind = s->wanted->kind,
+                           .key = s->wanted->key,
+                           .package = s->wanted->package,
+                           .versions = s->tag,
+                           .exempt = "",
+                           .created_ms = s->blocked_ms };
+}
+
 /* Blocks know the platforms of an image too. They cover all repositories, so not every caller may ask. */
 static void blocks_search(struct tag_search *s)
 {
     struct affected *f = s->affected;
-    const struct block of_tag = {
-        .kind = s->wanted->kind, .key = s->wanted->key, .versions = s->tag, .exempt = ""
-    };
+    const struct block of_tag = block_of_tag(s);
 
     blocks_of_package(f->reader, of_tag.kind, of_tag.key, true, on_block, s);
-    parts_add(s, block_present_images(f->reader, f->arena, &of_tag), s->images, !s->has_ever_moved);
+    parts_add(s, block_present_images(f->reader, f->arena, &of_tag), s->images, !s->has_moved);
 }
 
 static void image_note(const struct tag_search *s, const char *digest, bool is_certain)
@@ -115,6 +126,22 @@ static void tag_narrow(struct tag_search *s)
     json_object_clear(s->images);
 }
 
+/* After a rollback, the block probably covers the good image. */
+static void survey_note(const struct tag_search *s)
+{
+    struct affected *f = s->affected;
+    const struct block of_tag = block_of_tag(s);
+    const struct tag_survey survey = tag_survey(f->reader, f->arena, &of_tag, s->images);
+    const char *digest;
+    json_t *unused;
+
+    if (json_object_size(survey.rolled_back) > 0)
+        json_object_foreach (s->images, digest, unused)
+            json_object_set_new(s->images, digest, json_false());
+    f->gaps.tags = arena_grow(f->arena, f->gaps.tags, f->gaps.tag_count, sizeof survey);
+    f->gaps.tags[f->gaps.tag_count++] = survey;
+}
+
 static void tag_note(struct tag_search s)
 {
     struct affected *f = s.affected;
@@ -128,12 +155,14 @@ static void tag_note(struct tag_search s)
         repository_search(&s, &f->job->repos[i]);
     if (f->sees_all_repos)
         blocks_search(&s);
-    if (s.has_ever_moved && json_object_size(s.blocked) > 0)
+    if (s.has_moved && json_object_size(s.blocked) > 0)
         tag_narrow(&s);
-    else if (s.has_ever_moved && f->spread)
+    else if (s.has_moved && f->spread)
         json_object_set_new(f->gaps.reused, arena_printf(f->arena, "%s@%s", s.wanted->package, s.tag),
                             json_null());
     json_object_update(s.images, s.blocked);
+    if (f->sees_all_repos)
+        survey_note(&s);
     json_object_foreach (s.images, digest, is_certain)
         image_note(&s, digest, json_is_true(is_certain));
 }
@@ -144,7 +173,7 @@ void tagged_images_note(struct affected *f, const struct block_subject *wanted)
     for (char *rest = arena_strdup(f->arena, wanted->versions); rest;) {
         const char *tag = strsep(&rest, " |");
         if (*tag && !strpbrk(tag, "*:"))
-            tag_note((struct tag_search){ f, wanted, tag });
+            tag_note((struct tag_search){ f, wanted, tag, .blocked_ms = INT64_MAX });
     }
 }
 

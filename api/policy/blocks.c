@@ -7,6 +7,7 @@
 
 #include "api/advice.h"
 #include "api/internal.h"
+#include "api/policy/block_tags.h"
 #include "api/policy/exception_targets.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
@@ -471,6 +472,7 @@ static bool effect_check(struct http_request *req, const json_t *args)
     unknown_image_warn(req, &b, parts);
     moved_tag_warn(req, &b, parts);
     cached_tag_warn(req, parts);
+    block_tags_warn(req, &b, parts);
     pending_sources_warn(req, b.kind);
     return true;
 }

@@ -89,6 +89,17 @@ static struct plan plan_make(struct containment *c, const json_t *answer)
     return plan;
 }
 
+static bool has_gap(const json_t *answer, const char *kind)
+{
+    const json_t *gap;
+    size_t i;
+
+    json_array_foreach (json_object_get(answer, "unchecked"), i, gap)
+        if (strcmp(json_get_text(gap, "kind"), kind) == 0)
+            return true;
+    return false;
+}
+
 static void plan_print(struct cli *cli, const struct plan *plan)
 {
     if (json_array_size(plan->credentials) > 0) {
@@ -169,6 +180,25 @@ static int items_contain(struct containment *c, const char *list, const json_t *
     return CLI_OK;
 }
 
+/* A tag can stand for the wrong image, and people must learn that before they revoke its clients' tokens.
+ * False: the plan is too doubtful to be carried out. */
+static bool tags_review(struct cli *cli, const json_t *answer)
+{
+    const json_t *gap;
+    size_t i;
+
+    json_array_foreach (json_object_get(answer, "unchecked"), i, gap) {
+        const char *kind = json_get_text(gap, "kind");
+        if (strcmp(kind, "rollback") == 0 || strcmp(kind, "other_images") == 0)
+            cli_say_tamed("warning: this plan leaves out %s", json_get_text(gap, "message"));
+    }
+    if (!has_gap(answer, "rollback") || cli_option(cli, "only-certain"))
+        return true;
+    cli_say("nothing was changed, because a tag was rolled back before it was blocked; pass the bad image's "
+            "digest, or add --only-certain to leave out that tag's clients");
+    return false;
+}
+
 static int plan_run(struct containment *c, const struct plan *plan)
 {
     if (!cli_confirm(c->cli, "Revoked tokens cannot be restored. You can remove the blocks again.", "yes"))
@@ -199,16 +229,14 @@ static bool has_history_gap(const json_t *answer)
 /* Returns why a worm may still be at large after the plan has been carried out, or NULL. */
 static const char *shortfall_of(const json_t *answer)
 {
-    static const char *const kinds[] = { "credentials", "audit", "spread", "uploads", "downloads", "hosted" };
-    const json_t *gap;
-    size_t i;
+    static const char *const kinds[] = { "credentials", "audit",  "spread",  "uploads",
+                                         "downloads",   "hosted", "rollback" };
 
     if (strcmp(json_get_text(answer, "verdict"), "none_found") == 0)
         return "this registry has no record of what you asked for; check the name and the version";
-    json_array_foreach (json_object_get(answer, "unchecked"), i, gap)
-        for (size_t k = 0; k < sizeof kinds / sizeof *kinds; k++)
-            if (strcmp(json_get_text(gap, "kind"), kinds[k]) == 0)
-                return "not everything could be followed; handle what was not checked by hand";
+    for (size_t k = 0; k < sizeof kinds / sizeof *kinds; k++)
+        if (has_gap(answer, kinds[k]))
+            return "not everything could be followed; handle what was not checked by hand";
     if (has_history_gap(answer))
         return "the download history has a gap; bring back any node that is down, or search its access log";
     return NULL;
@@ -290,6 +318,8 @@ static int rounds_run(struct containment *c, const char *word, struct package_li
                 cli_say("the containment is incomplete: %s", shortfall);
             return c->failures > 0 || shortfall ? CLI_FAILED : CLI_OK;
         }
+        if (round == 0 && !tags_review(cli, answer))
+            return CLI_FAILED;
         if ((code = plan_run(c, &plan)) != CLI_OK)
             return code;
         list->is_quiet = true;

@@ -98,25 +98,30 @@ void content_stays_each(struct meta_reader *r, const unsigned char sha256[32],
     sql_end(q);
 }
 
-#define CONTENTS_OF_PATH                                                                                     \
-    "SELECT DISTINCT sha256 FROM (SELECT sha256 FROM former_file WHERE repo_id = ?1 AND path = ?2 "          \
-    "UNION ALL SELECT sha256 FROM artifact f CROSS JOIN blob b ON b.id = f.blob_id "                         \
+#define STAYS_OF_PATH                                                                                        \
+    "(SELECT sha256, until_ms, id FROM former_file WHERE repo_id = ?1 AND path = ?2 "                        \
+    "UNION ALL SELECT sha256, ?3, ?3 FROM artifact f CROSS JOIN blob b ON b.id = f.blob_id "                 \
     "WHERE repo_id = ?1 AND path = ?2)"
 
-void path_digests_each(struct meta_reader *r, int64_t repo_id, const char *path,
-                       void (*each)(const char *digest, void *arg), void *arg)
+struct path_contents path_contents(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path)
 {
+    struct path_contents all = { 0 };
     struct sql *q =
-        sql_query(r, "SELECT 'sha256:' || lower(hex(sha256)) FROM (" CONTENTS_OF_PATH ")", repo_id, path);
+        sql_query(r, "SELECT 'sha256:' || lower(hex(sha256)), until_ms FROM " STAYS_OF_PATH " ORDER BY id",
+                  repo_id, path, (int64_t)INT64_MAX);
 
-    while (sql_row(q))
-        each(sql_str(q, 0, NULL), arg);
+    while (sql_row(q)) {
+        all.list = arena_grow(a, all.list, all.count, sizeof *all.list);
+        all.list[all.count++] = (struct path_content){ sql_str(q, 0, a), sql_int(q, 1) };
+    }
     sql_end(q);
+    return all;
 }
 
 bool path_was_reused(struct meta_reader *r, int64_t repo_id, const char *path)
 {
-    return sql_number(r, "SELECT count(*) FROM (" CONTENTS_OF_PATH " LIMIT 2)", repo_id, path) > 1;
+    return sql_number(r, "SELECT count(*) FROM (SELECT DISTINCT sha256 FROM " STAYS_OF_PATH " LIMIT 2)",
+                      repo_id, path, (int64_t)INT64_MAX) > 1;
 }
 
 /* One migration brings both records. */

@@ -160,25 +160,39 @@ static void tags_parts_find(struct image_search *s, int64_t repo_id, const char 
     }
 }
 
-/* Returns s.settled with the images that the block's tags named at s.at_ms. */
-static struct block_parts images_find(struct image_search s, const struct block *b)
+static void place_append(struct tag_places *places, struct arena *a, struct tag_place place)
 {
-    struct meta_reader *r = s.reader;
-    struct arena *a = s.arena;
+    places->list = arena_grow(a, places->list, places->count, sizeof place);
+    places->list[places->count++] = place;
+}
+
+struct tag_places block_tag_places(struct meta_reader *r, struct arena *a, const struct block *b)
+{
     const char *synonym = package_synonym(a, b->kind, b->key);
     struct sql *q = sql_read(r, "SELECT id, type FROM repository");
+    struct tag_places places = { 0 };
 
-    s.found = s.settled;
     while (sql_row(q)) {
         int64_t repo_id = sql_int(q, 0);
         const char *type = sql_str(q, 1, a);
         if (strcmp(type_family(a, type), b->kind) != 0 || block_exempts(b, repo_id))
             continue;
-        tags_parts_find(&s, repo_id, b->key, b->versions);
+        place_append(&places, a, (struct tag_place){ repo_id, b->key });
         if (synonym && repository_is_third_party(r, repo_id, type))
-            tags_parts_find(&s, repo_id, synonym, b->versions);
+            place_append(&places, a, (struct tag_place){ repo_id, synonym });
     }
     sql_end(q);
+    return places;
+}
+
+/* Returns s.settled with the images that the block's tags named at s.at_ms. */
+static struct block_parts images_find(struct image_search s, const struct block *b)
+{
+    const struct tag_places places = block_tag_places(s.reader, s.arena, b);
+
+    s.found = s.settled;
+    for (unsigned i = 0; i < places.count; i++)
+        tags_parts_find(&s, places.list[i].repo_id, places.list[i].image, b->versions);
     return s.found;
 }
 

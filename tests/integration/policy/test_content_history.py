@@ -3,7 +3,7 @@
 
 import pytest
 
-from command_line import admin_cli
+from command_line import FAILED, admin_cli
 from download_record import affected, downloads
 from drivers import Docker
 from oci import make_proxy, sha
@@ -164,6 +164,41 @@ def test_containing_a_blocked_tag_spares_the_clients_of_its_earlier_images(admin
     assert [(item["user"], item["version"]) for item in listed] == [("moving-bad", bad)]
     done = cli.json("contain", "docker:moving:latest", "--reason", "worm", "--yes")
     assert [item["name"] for item in done["credentials"]] == ["moving-bad"]
+
+
+def gaps(answer):
+    return {gap["kind"]: gap["message"] for gap in answer["unchecked"]}
+
+
+def test_the_other_images_of_a_blocked_tag_are_named(admin):
+    cli = admin_cli(admin.node)
+    put_repo(admin, "fixed", "docker")
+    oldest, _, _, bad, _ = (move_tag(admin, "fixed", content) for content in ("a", "b", "c", "bad", "fix"))
+    cli("block", "add", "docker:fixed:latest", "--reason", "worm")
+    warning = cli.err
+    done = cli.json("contain", "docker:fixed:latest", "--reason", "worm", "--yes")
+    for text in warning, cli.err, gaps(done)["other_images"]:
+        assert f": {bad} (until 2" in text and "and 1 more" in text and oldest not in text
+
+
+def test_a_tag_that_was_rolled_back_before_its_block_is_not_contained(admin):
+    cli, options = admin_cli(admin.node), ("--reason", "worm", "--yes", "--json")
+    put_repo(admin, "undone", "docker")
+    good = move_tag(admin, "undone", "good")
+    image = admin.repo("GET", f"/v2/undone/undone/manifests/{good}", None, {"Pantera-Purpose": "scan"})
+    bad = move_tag(admin, "undone", "bad")
+    media_type = {"Content-Type": image.headers["Content-Type"]}
+    assert admin.repo("PUT", "/v2/undone/undone/manifests/latest", image.body, media_type).status == 201
+    cli("block", "add", "docker:undone:latest", "--reason", "worm")
+    assert "rolled back" in cli.err and bad in cli.err
+    assert bad in gaps(affected(admin, "docker:undone:latest"))["rollback"]
+
+    for more in (), ("--only-certain",):
+        process = cli.start("contain", "docker:undone:latest", *options, *more)
+        assert bad in "".join(process.communicate(timeout=60)) and process.returncode == FAILED
+    (credential,) = affected(admin, "docker:undone:latest")["credentials"]["items"]
+    assert (credential["name"], credential["state"]) == ("undone-good", "active")
+    assert [item["name"] for item in cli.json("contain", bad, *options[:-1])["credentials"]] == ["undone-bad"]
 
 
 def test_former_content_is_forgotten_with_the_downloads(make_node):

@@ -23,9 +23,17 @@ struct content_stay {
 
 void content_stays_each(struct meta_reader *r, const unsigned char sha256[32],
                         void (*each)(const struct content_stay *stay, void *arg), void *arg);
-/* Calls `each` for every content that the path has had, as "sha256:HEX". */
-void path_digests_each(struct meta_reader *r, int64_t repo_id, const char *path,
-                       void (*each)(const char *digest, void *arg), void *arg);
+
+struct path_content {
+    const char *digest; /* "sha256:HEX" */
+    int64_t until_ms;   /* INT64_MAX: until now */
+};
+struct path_contents {
+    struct path_content *list;
+    unsigned count;
+};
+/* The stays of one path, oldest first, in the arena. */
+struct path_contents path_contents(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path);
 /* True if the path has had more than one content. */
 bool path_was_reused(struct meta_reader *r, int64_t repo_id, const char *path);
 /* Stays that ended before this time may be unknown, because earlier releases did not record them. */

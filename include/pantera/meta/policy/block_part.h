@@ -35,6 +35,17 @@ bool block_is_narrow(struct meta_reader *r, struct arena *a, const struct block 
 /* The ids of all such blocks, as a JSON array that the arena owns. */
 json_t *blocks_narrow(struct meta_reader *r, struct arena *a);
 
+struct tag_place {
+    int64_t repo_id;
+    const char *image;
+};
+struct tag_places {
+    struct tag_place *list;
+    unsigned count;
+};
+/* The repositories in which a block of an image applies, once for each name that the image has there. */
+struct tag_places block_tag_places(struct meta_reader *r, struct arena *a, const struct block *b);
+
 /* The kind of the parts that name the source packages of a format. NULL: the format has none. */
 const char *block_source_kind(struct arena *a, const char *type);
 /* Calls `each` for the blocks that reach the package `key` ("": any) of a repository through its source
