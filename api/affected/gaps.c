@@ -293,6 +293,13 @@ static void tag_gaps(struct affected *f)
         const struct tag_survey *tag = &f->gaps.tags[i];
         const char *rolled_back = former_images_text(f->arena, tag->rolled_back, NULL, 0);
         const char *others = former_images_text(f->arena, tag->others, checked, 0);
+        bool is_index_only;
+        const char *platforms = shared_platforms_text(f->arena, tag, checked, &is_index_only);
+        if (platforms)
+            gap_add(f, is_index_only ? "index_only" : "shared_platforms",
+                    "%s platforms of %s, because an image that is not blocked has them too. If they are bad, "
+                    "block that image's tag, or ask for their digests: %s",
+                    is_index_only ? "all" : "some", tag->title, platforms);
         if (rolled_back)
             gap_add(f, "rollback",
                     "the images that %s named before it was rolled back: %s. Its block may cover the good "

@@ -29,25 +29,20 @@ struct tag_search {
     bool has_moved;     /* in any repository */
 };
 
-static void parts_add(const struct tag_search *s, struct block_parts parts, json_t *images, bool is_certain)
-{
-    for (unsigned i = 0; i < parts.count; i++) {
-        const char *digest = arena_printf(s->affected->arena, DIGEST_PREFIX "%s", parts.list[i].key);
-        if (strcmp(parts.list[i].versions, s->tag) == 0 && !json_object_get(images, digest))
-            json_object_set_new(images, digest, json_boolean(is_certain));
-    }
-}
-
 static void on_block(const struct block *b, void *arg)
 {
     struct tag_search *s = arg;
-    json_t *covered = json_in(s->affected->arena, json_object());
+    struct arena *a = s->affected->arena;
 
-    if (b->until_ms > clock_wall_ms())
-        parts_add(s, block_parts_of(s->affected->reader, s->affected->arena, b), covered, true);
-    if (json_object_size(covered) > 0)
+    if (b->until_ms <= clock_wall_ms())
+        return;
+    const struct block_parts parts = block_parts_of(s->affected->reader, a, b);
+    for (unsigned i = 0; i < parts.count; i++) {
+        if (strcmp(parts.list[i].versions, s->tag) != 0)
+            continue;
+        json_object_set_new(s->blocked, arena_printf(a, DIGEST_PREFIX "%s", parts.list[i].key), json_true());
         s->blocked_ms = MIN(s->blocked_ms, b->created_ms);
-    json_object_update(s->blocked, covered);
+    }
 }
 
 static void name_search(struct tag_search *s, const struct search_repo *repo, const char *name)
@@ -81,26 +76,6 @@ static void repository_search(struct tag_search *s, const struct search_repo *re
         name_search(s, repo, synonym);
 }
 
-static struct block block_of_tag(const struct tag_search *s)
-{
-    return (struct block){ .kind = s->wanted->kind,
-                           .key = s->wanted->key,
-                           .package = s->wanted->package,
-                           .versions = s->tag,
-                           .exempt = "",
-                           .created_ms = s->blocked_ms };
-}
-
-/* Blocks know the platforms of an image too. They cover all repositories, so not every caller may ask. */
-static void blocks_search(struct tag_search *s)
-{
-    struct affected *f = s->affected;
-    const struct block of_tag = block_of_tag(s);
-
-    blocks_of_package(f->reader, of_tag.kind, of_tag.key, true, on_block, s);
-    parts_add(s, block_present_images(f->reader, f->arena, &of_tag), s->images, !s->has_moved);
-}
-
 static void image_note(const struct tag_search *s, const char *digest, bool is_certain)
 {
     json_t *all = s->affected->tagged_images;
@@ -126,15 +101,23 @@ static void tag_narrow(struct tag_search *s)
     json_object_clear(s->images);
 }
 
-/* After a rollback, the block probably covers the good image. */
+/* Adds the platforms of the images. After a rollback, the block probably covers the good image. */
 static void survey_note(const struct tag_search *s)
 {
     struct affected *f = s->affected;
-    const struct block of_tag = block_of_tag(s);
+    const struct block of_tag = { .kind = s->wanted->kind,
+                                  .key = s->wanted->key,
+                                  .package = s->wanted->package,
+                                  .versions = s->tag,
+                                  .exempt = "",
+                                  .created_ms = s->blocked_ms };
     const struct tag_survey survey = tag_survey(f->reader, f->arena, &of_tag, s->images);
     const char *digest;
-    json_t *unused;
+    const json_t *index, *unused;
 
+    json_object_foreach (survey.own_platforms, digest, index)
+        if (!json_flag_at(s->images, digest))
+            json_object_set(s->images, digest, json_object_get(s->images, json_string_value(index)));
     if (json_object_size(survey.rolled_back) > 0)
         json_object_foreach (s->images, digest, unused)
             json_object_set_new(s->images, digest, json_false());
@@ -153,8 +136,8 @@ static void tag_note(struct tag_search s)
     s.images = json_in(f->arena, json_object());
     for (unsigned i = 0; i < f->job->repo_count; i++)
         repository_search(&s, &f->job->repos[i]);
-    if (f->sees_all_repos)
-        blocks_search(&s);
+    if (f->sees_all_repos) /* Blocks and surveys cover all repositories. */
+        blocks_of_package(f->reader, s.wanted->kind, s.wanted->key, true, on_block, &s);
     if (s.has_moved && json_object_size(s.blocked) > 0)
         tag_narrow(&s);
     else if (s.has_moved && f->spread)

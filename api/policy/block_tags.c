@@ -26,7 +26,15 @@ static void survey_warn(struct http_request *req, const struct tag_survey *s, co
 {
     const char *rolled_back = former_images_text(&req->arena, s->rolled_back, NULL, 0);
     const char *others = former_images_text(&req->arena, s->others, known, clock_wall_ms() - RECENT_MS);
+    bool is_index_only;
+    const char *platforms = shared_platforms_text(&req->arena, s, known, &is_index_only);
 
+    if (platforms)
+        reply_warn(
+            req,
+            "%s platforms of %s can still be pulled, because an image that is not blocked has them too. "
+            "If they are bad, block that image's tag or their digests: %s",
+            is_index_only ? "all" : "some", s->title, platforms);
     if (rolled_back)
         reply_warn(
             req,

@@ -229,8 +229,8 @@ static bool has_history_gap(const json_t *answer)
 /* Returns why a worm may still be at large after the plan has been carried out, or NULL. */
 static const char *shortfall_of(const json_t *answer)
 {
-    static const char *const kinds[] = { "credentials", "audit",  "spread",  "uploads",
-                                         "downloads",   "hosted", "rollback" };
+    static const char *const kinds[] = { "credentials", "audit",  "spread",   "uploads",
+                                         "downloads",   "hosted", "rollback", "index_only" };
 
     if (strcmp(json_get_text(answer, "verdict"), "none_found") == 0)
         return "this registry has no record of what you asked for; check the name and the version";

@@ -9,6 +9,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
 #include "pantera/meta/artifacts/source_package.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/policy/notation.h"
@@ -57,6 +58,7 @@ struct block_parts block_parts_of(struct meta_reader *r, struct arena *a, const 
 struct image_search {
     struct meta_reader *reader;
     struct arena *arena;
+    int64_t now_ms; /* decides which blocks are in force */
     int64_t at_ms;
     int64_t after_ms;           /* Tags that were stored by then are left out. */
     struct block_parts settled; /* Their tags get no further image, because that may be the fix. */
@@ -117,12 +119,43 @@ static bool tag_had_other_image(const struct image_search *s, const char *tag, c
     return had_image;
 }
 
-/* Selects the links `l` to the platforms that are blocked with their index. A platform that another index has
- * too stays out, because a fixed image often reuses the platforms that were fine. */
-#define IS_OWN_PLATFORM                                                                                      \
-    "l.is_platform AND instr(l.part, '/sha256/') AND NOT EXISTS (SELECT 1 FROM content_link "                \
-    "INDEXED BY content_link_by_part WHERE repo_id = l.repo_id AND part = l.part "                           \
-    "AND whole <> l.whole AND is_platform)"
+#define IS_PLATFORM "l.is_platform AND instr(l.part, '/sha256/')"
+/* True if the platform of the link `l` also belongs to an index that can still be pulled. It then stays out
+ * of a block, because a fixed image often reuses the platforms that were fine. The parameter ?1 is the time,
+ * and ?2 is a text with the digests of indexes that count as blocked. */
+#define IS_SHARED                                                                                            \
+    "EXISTS (SELECT 1 FROM content_link o INDEXED BY content_link_by_part "                                  \
+    "WHERE o.repo_id = l.repo_id AND o.part = l.part AND o.whole <> l.whole AND o.is_platform "              \
+    "AND NOT instr(?2, substr(o.whole, -64)) AND NOT EXISTS (SELECT 1 FROM block WHERE kind = "              \
+    "'" BLOCK_DIGEST                                                                                         \
+    "' AND key = substr(o.whole, -64) AND +until_ms > ?1 AND NOT instr(exempt, ',' || o.repo_id || ',')))"
+
+struct index_platforms index_platforms(struct meta_reader *r, struct arena *a, struct tag_place place,
+                                       const char *index, const char *blocked, int64_t now_ms)
+{
+    struct index_platforms all = { 0 };
+    struct sql *q =
+        sql_query(r,
+                  "SELECT substr(l.part, -64), " IS_SHARED " FROM content_link l WHERE l.repo_id = ?3 "
+                  "AND l.whole = ?4 || '/_manifests/sha256/' || substr(?5, -64) AND " IS_PLATFORM,
+                  now_ms, blocked, place.repo_id, place.image, index);
+
+    while (sql_row(q)) {
+        all.list = arena_grow(a, all.list, all.count, sizeof *all.list);
+        all.list[all.count++] = (struct index_platform){ sql_str(q, 0, a), sql_int(q, 1) != 0 };
+    }
+    sql_end(q);
+    return all;
+}
+
+static const char *keys_text(struct arena *a, struct block_parts parts)
+{
+    struct strbuf keys = strbuf_in(a);
+
+    for (unsigned i = 0; i < parts.count; i++)
+        strbuf_printf(&keys, "%s ", parts.list[i].key);
+    return keys.text;
+}
 
 /* Adds the image of a tag in one repository. If its index is unread, block_platforms_add adds the rest. */
 static void image_parts_find(struct image_search *s, int64_t repo_id, const char *image, const char *tag)
@@ -139,15 +172,14 @@ static void image_parts_find(struct image_search *s, int64_t repo_id, const char
                        "SELECT a.modified_ms FROM artifact a CROSS JOIN upstream u USING (repo_id, path) "
                        "WHERE a.repo_id = ? AND a.path = ? || '/_tags/' || ? AND a.modified_ms <= ?",
                        repo_id, image, tag, s->at_ms);
-    struct sql *q = sql_query(s->reader,
-                              "SELECT substr(part, -64) FROM content_link l WHERE repo_id = ?1 "
-                              "AND whole = ?2 || '/_manifests/sha256/' || ?3 AND " IS_OWN_PLATFORM,
-                              repo_id, image, part.key);
-    while (sql_row(q)) {
-        part.key = sql_str(q, 0, s->arena);
-        part_append(&s->found, s->arena, part);
+    const struct index_platforms platforms =
+        index_platforms(s->reader, s->arena, (struct tag_place){ repo_id, image }, part.key,
+                        keys_text(s->arena, s->found), s->now_ms);
+    for (unsigned i = 0; i < platforms.count; i++) {
+        part.key = platforms.list[i].hex;
+        if (!platforms.list[i].is_shared)
+            part_append(&s->found, s->arena, part);
     }
-    sql_end(q);
 }
 
 /* Tags have no order, so a range is a list of them. */
@@ -200,7 +232,7 @@ struct block_parts block_present_images(struct meta_reader *r, struct arena *a, 
 {
     if (!type_has_images(b->kind))
         return (struct block_parts){ 0 };
-    return images_find((struct image_search){ r, a, .at_ms = NOW }, b);
+    return images_find((struct image_search){ r, a, b->created_ms, .at_ms = NOW }, b);
 }
 
 const char *block_part_exempt(struct meta_reader *r, struct arena *a, const struct block *part)
@@ -330,16 +362,17 @@ static int64_t first_added_ms(struct meta_reader *r, const struct block *b)
 /* Returns `parts` with the image that `tag` named when the block `first` was added. The audit log is slow to
  * search, so that is done only if the block's date leads to a further image. */
 static struct block_parts first_image_find(struct meta_reader *r, struct arena *a, const struct block *tag,
-                                           const struct block *first, struct block_parts parts)
+                                           const struct block *first, int64_t now_ms,
+                                           struct block_parts parts)
 {
-    struct image_search at_date = { r, a, .at_ms = first->created_ms, .settled = parts };
+    struct image_search at_date = { r, a, now_ms, .at_ms = first->created_ms, .settled = parts };
 
     if (images_find(at_date, tag).count == parts.count)
         return parts;
     int64_t first_ms = first_added_ms(r, first);
     if (first_ms && first_ms < first->created_ms)
         at_date.settled =
-            images_find((struct image_search){ r, a, .at_ms = first_ms, .settled = parts }, tag);
+            images_find((struct image_search){ r, a, now_ms, .at_ms = first_ms, .settled = parts }, tag);
     return images_find(at_date, tag);
 }
 
@@ -357,10 +390,11 @@ static struct block_parts blocked_images_find(struct meta_reader *r, struct aren
         const struct block first = tag_blocks_read(r, a, &tag, now_ms, &parts);
         int64_t blocked_ms = first.id ? first.created_ms : 0;
         if (blocked_ms)
-            parts = first_image_find(r, a, &tag, &first, parts);
+            parts = first_image_find(r, a, &tag, &first, now_ms, parts);
         if (takes_new_tags)
             parts = images_find(
-                (struct image_search){ r, a, .at_ms = NOW, .after_ms = blocked_ms, .settled = parts }, &tag);
+                (struct image_search){ r, a, now_ms, .at_ms = NOW, .after_ms = blocked_ms, .settled = parts },
+                &tag);
     }
     return parts;
 }
@@ -506,12 +540,12 @@ void block_platforms_add(struct txn *t, int64_t file_id)
         sql_query(t,
                   "SELECT DISTINCT substr(l.part, -64), p.id FROM content_link l CROSS JOIN block p "
                   "ON p.kind = '" BLOCK_DIGEST "' AND p.key = substr(l.whole, -64) "
-                  "WHERE l.file_id = ? AND +p.created_by GLOB '" BLOCK_PART "*' "
+                  "WHERE l.file_id = ?3 AND +p.created_by GLOB '" BLOCK_PART "*' "
                   "AND l.whole = p.package || '/_manifests/sha256/' || p.key "
-                  "AND NOT instr(p.exempt, ',' || l.repo_id || ',') AND " IS_OWN_PLATFORM
+                  "AND NOT instr(p.exempt, ',' || l.repo_id || ',') AND " IS_PLATFORM " AND NOT " IS_SHARED
                   " AND NOT EXISTS (SELECT 1 FROM block WHERE kind = p.kind "
                   "AND key = substr(l.part, -64) AND +versions = p.versions AND +created_by = p.created_by)",
-                  file_id);
+                  txn_now(t), "", file_id);
 
     while (sql_row(q)) {
         missing = arena_grow(txn_arena(t), missing, count, sizeof *missing);

@@ -11,7 +11,7 @@
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/policy/block_part.h"
 
-enum { IMAGES_SHOWN = 3 };
+enum { IMAGES_SHOWN = 3, PLATFORMS_SHOWN = 8 };
 
 static void image_add(json_t *images, struct path_content image)
 {
@@ -31,11 +31,30 @@ static void rollback_find(struct tag_survey *s, struct path_contents history, un
     }
 }
 
+static void platforms_add(struct tag_survey *s, struct arena *a, const char *index,
+                          struct index_platforms all)
+{
+    bool has_own = false;
+
+    for (unsigned i = 0; i < all.count; i++)
+        has_own |= !all.list[i].is_shared;
+    for (unsigned i = 0; i < all.count; i++) {
+        const char *digest = arena_printf(a, "sha256:%s", all.list[i].hex);
+        if (all.list[i].is_shared)
+            json_object_set_new(s->shared_platforms, digest, json_boolean(!has_own));
+        else
+            json_object_set_new(s->own_platforms, digest, json_string(index));
+    }
+}
+
 struct tag_survey tag_survey(struct meta_reader *r, struct arena *a, const struct block *tag, json_t *images)
 {
     struct tag_survey s = { .title = arena_printf(a, "%s:%s", tag->package, tag->versions),
                             .others = json_in(a, json_object()),
-                            .rolled_back = json_in(a, json_object()) };
+                            .rolled_back = json_in(a, json_object()),
+                            .own_platforms = json_in(a, json_object()),
+                            .shared_platforms = json_in(a, json_object()) };
+    const char *meant = json_text(a, json_incref(images));
     const struct tag_places places = block_tag_places(r, a, tag);
 
     for (unsigned p = 0; p < places.count; p++) {
@@ -43,9 +62,13 @@ struct tag_survey tag_survey(struct meta_reader *r, struct arena *a, const struc
         const struct path_contents history =
             path_contents(r, a, place.repo_id, image_reference_path(a, place.image, tag->versions));
         for (unsigned i = 0; i < history.count; i++) {
-            if (!json_object_get(images, history.list[i].digest))
+            const char *digest = history.list[i].digest;
+            if (!json_object_get(images, digest)) {
                 image_add(s.others, history.list[i]);
-            else if (i > 0 && history.list[i - 1].until_ms <= tag->created_ms)
+                continue;
+            }
+            platforms_add(&s, a, digest, index_platforms(r, a, place, digest, meant, clock_wall_ms()));
+            if (i > 0 && history.list[i - 1].until_ms <= tag->created_ms)
                 rollback_find(&s, history, i);
         }
     }
@@ -77,4 +100,21 @@ const char *former_images_text(struct arena *a, json_t *images, const json_t *kn
         json_object_set_new(texts, arena_printf(a, "%s (until %s)", image->digest, until), json_null());
     }
     return count ? json_keys_text(a, texts, IMAGES_SHOWN) : NULL;
+}
+
+const char *shared_platforms_text(struct arena *a, const struct tag_survey *s, const json_t *known,
+                                  bool *ret_is_index_only)
+{
+    json_t *left_out = json_in(a, json_object());
+    const json_t *is_index_only;
+    const char *digest;
+
+    *ret_is_index_only = false;
+    json_object_foreach (s->shared_platforms, digest, is_index_only) {
+        if (json_object_get(known, digest))
+            continue;
+        json_object_set_new(left_out, digest, json_null());
+        *ret_is_index_only |= json_is_true(is_index_only);
+    }
+    return json_object_size(left_out) ? json_keys_text(a, left_out, PLATFORMS_SHOWN) : NULL;
 }

@@ -76,6 +76,41 @@ def test_a_block_of_a_tag_covers_the_platforms_that_only_its_image_has(bench):
     assert pulls(bench, name, "2", fixed.digest, shared.digest) == [200, 200, 200]
 
 
+@pytest.mark.parametrize("tags", ["latest", "1 || latest"])
+def test_a_platform_is_named_until_all_its_images_are_blocked(make_bench, tags):
+    def gaps():
+        answer = bench.admin.must("GET", "/affected?q=docker:twins:1")
+        return [gap["kind"] for gap in answer["unchecked"] if bad.digest in gap["message"]]
+
+    def pulled():
+        items = bench.admin.must("GET", "/affected?q=docker:twins:1")["downloads"]["items"]
+        return [item["version"] for item in items]
+
+    bench = make_bench()
+    name, bad, extra = f"{bench.repository('docker')}/twins", *map(image_group.image, ("twin", "extra"))
+    for image in bad, extra:
+        push(bench, name, image)
+    platform = {"os": "linux", "architecture": "amd64"}
+    push(bench, name, image_group.index(bad, platform=platform), "1")
+    push(bench, name, image_group.index(bad, extra, platform=platform), "latest")
+    indexes = "SELECT DISTINCT whole FROM content_link"
+    wait_until("the platforms", lambda: len(select(bench.node, indexes)) == 2)
+    assert pulls(bench, name, bad.digest) == [200]
+    for tag, extent in ("1", "all"), ("latest", "some"):
+        bench.cli("block", "add", f"docker:twins:{tag}", "--reason", "worm", "--dry-run")
+        assert f"{extent} platforms of twins:{tag}" in bench.cli.err and bad.digest in bench.cli.err
+    if tags == "latest":
+        bench.block(package="docker:twins:1")
+    assert gaps() == ["index_only"]
+    process = bench.cli.start("contain", "docker:twins:1", "--dry-run")
+    assert "incomplete" in process.communicate(timeout=60)[1] and process.returncode == 1
+
+    bench.block(format="docker", package="twins", versions=tags)
+    assert pulls(bench, name, bad.digest) == [403]
+    assert not gaps()
+    wait_until("the platform's pull", lambda: pulled() == [bad.digest])
+
+
 def test_a_block_gets_the_platforms_of_an_index_that_is_read_later(make_bench):
     bench = make_bench()
     name = f"{bench.repository('docker')}/fresh"

@@ -5,6 +5,7 @@
  *   tags of an image       the digests that the tags had when it was added, with their own platforms
  *   a deb, rpm or apk      the source package of that name, and so everything that was built from it
  *
+ * A platform is an image's own unless an index that is not blocked lists it too.
  * A part is a row of `block` that is enforced like any other. It follows its block's reason, end and
  * exemptions, is removed with it, and is not listed by itself. Blocks from before 0.9.0 have no parts.
  * Threads: the reader's. */
@@ -45,6 +46,18 @@ struct tag_places {
 };
 /* The repositories in which a block of an image applies, once for each name that the image has there. */
 struct tag_places block_tag_places(struct meta_reader *r, struct arena *a, const struct block *b);
+
+struct index_platform {
+    const char *hex; /* its digest */
+    bool is_shared;  /* with an index that is not blocked */
+};
+struct index_platforms {
+    struct index_platform *list;
+    unsigned count;
+};
+/* The platforms of the image with the digest `index`. The digests in the text `blocked` count as blocked. */
+struct index_platforms index_platforms(struct meta_reader *r, struct arena *a, struct tag_place place,
+                                       const char *index, const char *blocked, int64_t now_ms);
 
 /* The kind of the parts that name the source packages of a format. NULL: the format has none. */
 const char *block_source_kind(struct arena *a, const char *type);
