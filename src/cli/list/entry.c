@@ -13,6 +13,7 @@
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/format.h"
 #include "pantera/format/clients.h"
 #include "src/cli/list/list.h"
 
@@ -215,6 +216,14 @@ static bool is_advisory(const char *name)
            (capitals && fnmatch("-20[0-9][0-9]-*", name + capitals, 0) == 0);
 }
 
+/* A tag such as "latest" does not look like a version, so it stays in the name, where the server finds it. */
+static bool has_image_tag(const char *format, const char *name)
+{
+    const struct meta_format *rules = format ? format_rules(format) : NULL;
+
+    return rules && rules->versions && strchr(path_file_name(name), ':');
+}
+
 enum err list_entry_read(struct arena *a, const char *format, const char *text, struct list_entry *ret,
                          struct why *why)
 {
@@ -235,7 +244,8 @@ enum err list_entry_read(struct arena *a, const char *format, const char *text, 
     if (e != OK)
         return e;
     ret->package = name;
-    ret->has_versions = ret->versions || (is_purl && strchr(path_file_name(name), '@'));
+    ret->has_versions = ret->versions || (is_purl && strchr(path_file_name(name), '@')) ||
+                        has_image_tag(line_format, has_format ? colon + 1 : name);
     if (is_purl || has_format || is_advisory(name))
         return OK;
     if (!format)

@@ -10,7 +10,7 @@ struct list_entry {
     const char *package;  /* FORMAT:NAME, a package URL, or the id of an advisory */
     const char *versions; /* in the format's notation; NULL: the line has none beside its package */
     const char *fixes;    /* the text in the row's columns such as Patched; or NULL */
-    bool has_versions;    /* also inside a package URL */
+    bool has_versions;    /* also inside a package URL, or as an image's tag */
 };
 
 struct package_list {

@@ -141,3 +141,12 @@ def test_a_dry_run_shows_only_the_affected_versions(bench, run):
         assert code == 0, (text, err)
         assert out.startswith("Would block npm package lib, versions 1.20.3. It matches 0 stored versions.")
     assert bench.admin.must("GET", "/blocks")["total"] == before
+
+
+def test_a_tag_without_digits_is_a_version(run):
+    block = "block", "add", "--reason", "worm", "--dry-run", "--json"
+    for prefix, options in ("docker:", ()), ("", ("--format", "docker")):
+        text = "".join(f"{prefix}{line}\n" for line in ("team/app:latest", "team/app:1.2", "team/other"))
+        code, out, err = run(text, *block, *options)
+        assert [each["versions"] for each in json.loads(out)] == ["latest", "1.2"]
+        assert code == 1 and "line 3: this line has no version" in err
