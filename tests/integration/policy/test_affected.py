@@ -327,6 +327,6 @@ def test_the_console(make_node, upstream, tmp_path):
     use("affected", [node], tmp_path, advisory=ADVISORY["id"], label=label, csv=str(export))
     rows = {row["kind"]: row for row in csv.DictReader(export.read_text("utf-8-sig").splitlines())}
     assert set(rows) == {"verdict", "unchecked", "complete", "stored", "downloads", "may_resolve_to",
-                         "credentials"}
+                         "credentials", "changes"}
     assert rows["downloads"]["token_label"] == "'=1+1,\"<b>\";'@x"
     assert admin.repo("GET", f"/mirror/{BAD_FILE}").status == 403
