@@ -92,7 +92,7 @@ static bool questions_send(struct cli *cli, struct arena *a, const struct questi
                            struct answer *ret)
 {
     struct call calls[QUESTIONS_AT_ONCE];
-    struct exchange *exchanges[QUESTIONS_AT_ONCE];
+    struct exchange *exchanges[QUESTIONS_AT_ONCE] = { 0 };
     bool is_signed_out = false;
 
     check(count <= QUESTIONS_AT_ONCE);
