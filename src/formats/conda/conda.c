@@ -97,7 +97,7 @@ static void channel_get(struct http_request *req, const struct repo *repo, const
     else if (of_shards && shard)
         conda_shard_get(req, repo, of_shards, file);
     else if (of_split && shard && strlen(shard) == 64)
-        conda_split_get(req, repo, of_split, shard);
+        conda_split_shard_get(req, repo, of_split, shard);
     else if (text_has_suffix(file, ".conda") || text_has_suffix(file, ".tar.bz2"))
         package_get(req, repo, without_package(a, folder, file), file);
     else

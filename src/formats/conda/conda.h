@@ -62,13 +62,21 @@ struct shard_visitor {
     void (*record)(struct shard_visitor *v, const struct conda_map *map, struct cursor pair);
     /* Called for any other key whose value is not empty, except "removed". Optional. */
     void (*unknown)(struct shard_visitor *v, bool is_in_v3, struct span key);
+    /* Called with the value of CONDA_MEMBER_KEY. Optional. */
+    void (*member)(struct shard_visitor *v, struct span name);
 };
+/* The first key of a shard that split.c has made: the repository whose policy applies to its records. */
+#define CONDA_MEMBER_KEY "pantera_member"
 enum err conda_shard_visit(struct shard_visitor *v, const char *packed, size_t size, struct why *why);
 
-/* checked.c: the policy's verdict on records, and on shards that were made without it. */
+/* checked.c: the policy's verdict on records, and on shards that it may not have seen. */
 bool conda_record_is_allowed(const struct document_source *s, const struct conda_record *r); /* Pure. */
 /* For file_want.here. req->context: the shard's path. */
 bool conda_shard_send_checked(struct http_request *req, const struct repo *member);
+/* A `compose` whose variant is a shard of split.c in base64. Returns that shard, or NOT_FOUND. */
+enum err conda_replaced_shard_compose(const struct document_request *q, const struct document_source *sources,
+                                      unsigned count, struct buf *ret, struct document_answer *answer,
+                                      struct why *why);
 
 /* served.c: the entries of stored files, as "MAP RECORD". */
 json_t *conda_json_of(struct cursor *c); /* Reads a value of a shard. NULL: records have no use for it. */
@@ -118,8 +126,10 @@ enum err conda_hosted_names(const struct document_source *sources, unsigned coun
 /* repodata.c: repodata.json, also packed, made of all records. */
 void conda_repodata_get(struct http_request *req, const struct repo *repo, const char *folder,
                         const char *file);
-/* The same records as shards (split.h). `file`: CONDA_SHARD_LIST, or the digest of a shard in hex. */
-void conda_split_get(struct http_request *req, const struct repo *repo, const char *folder, const char *file);
+/* The same records as shards (split.h): their list, and the shard with the digest `hex`. */
+void conda_split_list_get(struct http_request *req, const struct repo *repo, const char *folder);
+void conda_split_shard_get(struct http_request *req, const struct repo *repo, const char *folder,
+                           const char *hex);
 #define CONDA_SPLIT_FOLDER "allowed" /* where clients find those shards, below the subdir */
 /* True: clients of `repo` get upstream's repodata.json, because nothing is merged or left out. On the loop.
  */

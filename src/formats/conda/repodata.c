@@ -61,7 +61,8 @@ static bool wants_records(const struct merge *m)
     return m->out || m->split;
 }
 
-/* True if the build has appeared or left the cooldown in the last day. mamba keeps a list that long. */
+/* True if the build has appeared or left the cooldown in the last day. Its date is that of the build, which
+ * can be hours before its publication. */
 static bool is_recent(const struct document_source *s, const struct conda_record *r)
 {
     enum { DAY_MS = 24 * 3600 * 1000 };
@@ -78,7 +79,7 @@ static void record_take(struct merge *m, struct span file, struct span record)
         !conda_record_is_allowed(m->from, &r))
         return;
     if (m->split)
-        conda_split_add(m->split, m->map, file, record, &r, is_recent(m->from, &r));
+        conda_split_add(m->split, m->from->repo, m->map, file, record, &r, is_recent(m->from, &r));
     else
         repodata_member(m->out, m->first, file, record);
     m->first = false;
@@ -424,12 +425,63 @@ static struct document merged_document(struct http_request *req, const struct re
     return d;
 }
 
-void conda_split_get(struct http_request *req, const struct repo *repo, const char *folder, const char *file)
+void conda_split_list_get(struct http_request *req, const struct repo *repo, const char *folder)
 {
     struct document d = merged_document(req, repo, folder, "shards");
 
-    d.file = file;
+    d.file = CONDA_SHARD_LIST;
     registry_document(req, repo, &d, reply_fail);
+}
+
+struct shard_request { /* the request's memory */
+    struct repo_ref repo;
+    struct document document;
+};
+
+/* The check opens the same sources as the list, to get the policy of each member. */
+static void on_replaced_shard(struct http_request *req, enum err e, const struct why *why, const char *data,
+                              size_t size, void *arg)
+{
+    static const struct document_kind kind = { .name = "conda-replaced-shard",
+                                               .limit = CONDA_REPODATA_MOST,
+                                               .streamed = true,
+                                               .catalog = true,
+                                               .audience = DOCUMENT_FILTERED,
+                                               CONDA_INDEX,
+                                               .instead = plain_instead,
+                                               .compose = conda_replaced_shard_compose };
+    const struct shard_request *s = arg;
+    const struct repo *repo = repo_ref_get(worker_of(req)->registry, &s->repo);
+    struct document d = { .kind = &kind, .path = s->document.path, .url_path = s->document.url_path };
+
+    if (e || !repo) {
+        reply_fail(req, e ? e : ERR_NOT_FOUND, why);
+        return;
+    }
+    d.variant = base64_encode(&req->arena, data, size);
+    registry_document(req, repo, &d, reply_fail);
+}
+
+/* The channel may have changed since the client read the list. */
+static void replaced_shard_get(struct http_request *req, enum err e, const struct why *why)
+{
+    struct shard_request *s = req->context;
+    const struct repo *repo = repo_ref_get(worker_of(req)->registry, &s->repo);
+
+    if (e == ERR_NOT_FOUND && repo)
+        registry_document_read(req, repo, &s->document, on_replaced_shard, s);
+    else
+        reply_fail(req, e, why);
+}
+
+void conda_split_shard_get(struct http_request *req, const struct repo *repo, const char *folder,
+                           const char *hex)
+{
+    struct shard_request s = { repo_ref_of(repo), merged_document(req, repo, folder, "shards") };
+
+    s.document.file = hex;
+    req->context = arena_memdup(&req->arena, &s, sizeof s);
+    registry_document(req, repo, &s.document, replaced_shard_get);
 }
 
 void conda_repodata_get(struct http_request *req, const struct repo *repo, const char *folder,

@@ -8,8 +8,8 @@
  *   2. A package's only piece is its shard. Several pieces are read back and joined.
  *
  * Equal records give equal bytes, so all nodes name a shard alike, and clients keep those that have not
- * changed. A client's list can be older than the result. Therefore a package also gets the shards that it had
- * before each of its recent builds was listed. */
+ * changed. A client can have an older list from another node. Therefore a package also gets the shards that
+ * it had before each of its recent builds was listed. */
 #include "src/formats/conda/split.h"
 
 #include <stdlib.h>
@@ -25,7 +25,7 @@ enum { EARLIER_SHARDS_MAX = 64 }; /* of one package */
 #define NEVER INT64_MAX
 
 struct split_piece {
-    const char *package;
+    const char *package, *member;
     struct document_file file;
     int64_t recent_from_ms; /* the date of its oldest recent build, or NEVER */
 };
@@ -99,7 +99,9 @@ static struct document_file shard_write(struct conda_split *s, int64_t until_ms)
     char hex[65];
 
     buf_clear(&s->shard);
-    msgpack_map(&s->shard, 4);
+    msgpack_map(&s->shard, 5);
+    msgpack_text(&s->shard, CONDA_MEMBER_KEY);
+    msgpack_text(&s->shard, s->member);
     maps_write(s, false, until_ms, &s->shard);
     msgpack_text(&s->shard, "removed");
     msgpack_array(&s->shard, 0);
@@ -135,13 +137,13 @@ static void run_end(struct conda_split *s)
         return;
     s->pieces = arena_grow(s->arena, s->pieces, s->piece_count, sizeof *s->pieces);
     s->pieces[s->piece_count++] =
-        (struct split_piece){ s->package, shard_write(s, NEVER), s->recent_from_ms };
+        (struct split_piece){ s->package, s->member, shard_write(s, NEVER), s->recent_from_ms };
     s->recent_from_ms = NEVER;
     records_clear(s);
 }
 
-void conda_split_add(struct conda_split *s, const struct conda_map *map, struct span file, struct span json,
-                     const struct conda_record *r, bool is_recent)
+void conda_split_add(struct conda_split *s, const char *member, const struct conda_map *map, struct span file,
+                     struct span json, const struct conda_record *r, bool is_recent)
 {
     bool is_same_package = s->package && strcmp(s->package, r->name) == 0;
 
@@ -149,6 +151,7 @@ void conda_split_add(struct conda_split *s, const struct conda_map *map, struct 
         run_end(s);
     if (!is_same_package)
         s->package = arena_strdup(s->arena, r->name);
+    s->member = member;
     if (is_recent && r->released_ms < s->recent_from_ms)
         s->recent_from_ms = r->released_ms;
 
@@ -226,6 +229,7 @@ static void package_write(struct conda_split *s, const struct split_piece *piece
     for (size_t i = 0; i < count; i++)
         if (pieces[i].recent_from_ms < recent_from_ms)
             recent_from_ms = pieces[i].recent_from_ms;
+    s->member = pieces->member;
     bool needs_records = count > 1 || recent_from_ms != NEVER;
     for (size_t i = 0; needs_records && i < count && !s->err; i++)
         piece_load(s, &pieces[i].file);

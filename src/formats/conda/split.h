@@ -12,7 +12,7 @@ struct conda_split { /* private */
     struct buf *out;
     enum err err;
     struct buf text, records; /* the records at hand, which are of one package */
-    const char *package;
+    const char *package, *member;
     int64_t recent_from_ms;
     struct buf shard; /* scratch space */
     struct shard_visitor visitor;
@@ -23,10 +23,10 @@ struct conda_split { /* private */
 };
 
 void conda_split_begin(struct conda_split *s, const struct document_request *q, struct buf *ret);
-/* `file` and `json`: a member of `map`, which was read into `r`. `is_recent`: clients may have a list from
- * before the build was listed. */
-void conda_split_add(struct conda_split *s, const struct conda_map *map, struct span file, struct span json,
-                     const struct conda_record *r, bool is_recent);
+/* `member`: the repository that supplies the package. `file` and `json`: a pair of `map`, which was read into
+ * `r`. `is_recent`: another node may have a list from before the build was listed. */
+void conda_split_add(struct conda_split *s, const char *member, const struct conda_map *map, struct span file,
+                     struct span json, const struct conda_record *r, bool is_recent);
 /* Adds the packages to `list`, writes it, and frees the split. */
 enum err conda_split_end(struct conda_split *s, struct shard_list *list, struct document_answer *answer);
 

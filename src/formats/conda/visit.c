@@ -18,6 +18,16 @@ static void records_visit(struct shard_visitor *v, const struct conda_map *map, 
     }
 }
 
+static void member_visit(struct shard_visitor *v, struct cursor c)
+{
+    struct msgpack_item name = msgpack_next(&c);
+
+    if (name.type == MSGPACK_TEXT && v->member)
+        v->member(v, (struct span){ name.data, name.size });
+    else if (name.type != MSGPACK_TEXT && v->unknown)
+        v->unknown(v, false, (struct span){ CONDA_MEMBER_KEY, sizeof CONDA_MEMBER_KEY - 1 });
+}
+
 /* Reads a shard, or its "v3". False: it is not valid. */
 /* NOLINTNEXTLINE(misc-no-recursion): it has two levels */
 static bool maps_visit(struct shard_visitor *v, struct cursor c, bool is_in_v3)
@@ -36,6 +46,8 @@ static bool maps_visit(struct shard_visitor *v, struct cursor c, bool is_in_v3)
             records_visit(v, map, value);
         else if (!is_in_v3 && msgpack_is(&key, "v3"))
             maps_visit(v, value, true);
+        else if (!is_in_v3 && msgpack_is(&key, CONDA_MEMBER_KEY))
+            member_visit(v, value);
         else if (v->unknown && msgpack_next(&value).size && !msgpack_is(&key, "removed"))
             v->unknown(v, is_in_v3, name);
     }

@@ -43,6 +43,7 @@ struct composed {
     const struct document_kind *kind; /* NULL: no format has composed it */
     struct deciding_files deciding;   /* it is outdated when one of them is deleted */
     _Atomic uint64_t purge_stamp;     /* when it was last served as the current one (gather_end.c) */
+    int64_t replaced_ms;              /* for has_only_current_files; 0: it is current */
     struct compose_wait *waiting;
     struct arena arena;
     ARENA_ROOM(room, 192);
@@ -75,7 +76,7 @@ const struct composed_file *composed_file(const struct composed *c, const char *
 /* A cached document of the repository that has the stamp and the file, with a reference, or NULL. */
 struct composed *composed_with(const struct document_kind *kind, int64_t repo_id, uint64_t purge_stamp,
                                const char *file);
-void composed_drop(struct composed *c); /* removes it from the cache, and releases it */
+void composed_drop(struct composed *c); /* frees its key for a new document, and releases it */
 void composed_release(struct composed *c);
 struct composed_figures {
     uint64_t made, compressed;

@@ -10,7 +10,10 @@
  *      together with other documents, or in its *own* file if they were spooled.
  *   3. composed_finish moves it to `ready`, unless it was forgotten or has failed. "Not found" is kept
  *      too. Each waiting request gets it on its own loop (on_told).
- *   4. The cache evicts it (on_dropped), and the last reference frees it. */
+ *   4. The cache evicts it (on_dropped), and the last reference frees it.
+ *
+ * A client may be halfway through the files of a document when it is replaced. So one of a kind with
+ * has_only_current_files stays for REPLACED_KEPT_MS, and its format can read and check those files. */
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,6 +23,7 @@
 #include "src/registry/index/compose.h"
 
 enum { OWN_FILES_MAX = 128 }; /* each needs a descriptor */
+enum { REPLACED_KEPT_MS = 10 * 60 * 1000 };
 
 /* The lock guards these, and all fields of a document that can still change. */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -110,14 +114,13 @@ static void files_trim(uint64_t limit)
         file_evict(file_least_used(false));
 }
 
-/* Frees the large files that `made` replaces. A document of several files stays if clients can still get
- * those. */
+/* Frees the large files that `made` replaces. Documents of several files stay, because clients can still ask
+ * for those. */
 static void replaced_evict(const struct composed *made)
 {
     for (struct result_file *f = all.files, *next; f; f = next) {
         next = f->next;
-        bool is_needed = f->documents->answer.file_count && !f->documents->kind->has_only_current_files;
-        if (!f->shared && f->documents->subject == made->subject && !is_needed)
+        if (!f->shared && f->documents->subject == made->subject && !f->documents->answer.file_count)
             file_evict(f);
     }
 }
@@ -145,10 +148,36 @@ static void on_making_ended(struct cache_entry *cached)
     (void)cached; /* the maker has the only reference */
 }
 
-static void composed_keep(struct composed *c)
+static bool is_kept_when_replaced(const struct composed *c)
 {
-    if (c->file && !c->file->shared)
-        replaced_evict(c);
+    return c->answer.file_count && c->kind->has_only_current_files;
+}
+
+/* Starts the time of the documents that `made` replaces. A large one with the same bytes is not needed. */
+static void replaced_mark(const struct composed *made)
+{
+    for (struct composed *c = all.suites, *next; c; c = next) {
+        next = c->next_suite;
+        if (c->subject != made->subject || !is_kept_when_replaced(c))
+            continue;
+        if (c->file && !c->file->shared && strcmp(c->etag, made->etag) == 0)
+            cache_remove(&all.ready, &c->cached);
+        else if (!c->replaced_ms)
+            c->replaced_ms = clock_wall_ms();
+    }
+}
+
+static void replaced_expire(void)
+{
+    for (struct composed *c = all.suites, *next; c; c = next) {
+        next = c->next_suite;
+        if (c->replaced_ms && clock_wall_ms() - c->replaced_ms > REPLACED_KEPT_MS)
+            cache_remove(&all.ready, &c->cached);
+    }
+}
+
+static void ready_add(struct composed *c)
+{
     if (c->file)
         file_link(c);
     else
@@ -160,6 +189,28 @@ static void composed_keep(struct composed *c)
     c->refs++;
     cache_add(&all.ready, &c->cached, sizeof *c + arena_size(&c->arena) + (c->file ? 0 : c->size));
     files_trim(all.disk_limit);
+}
+
+static void composed_keep(struct composed *c)
+{
+    if (c->file && !c->file->shared)
+        replaced_evict(c);
+    if (c->kind && c->kind->has_only_current_files)
+        replaced_mark(c);
+    ready_add(c);
+}
+
+/* Frees the key of an outdated document. If it must stay, it gets a key that no request has. */
+static void ready_retire(struct composed *c)
+{
+    c->refs++;
+    cache_remove(&all.ready, &c->cached);
+    if (is_kept_when_replaced(c)) {
+        c->cached.key = cache_key_of((int64_t)++all.uses, c->key, sizeof c->key);
+        c->replaced_ms = clock_wall_ms();
+        ready_add(c);
+    }
+    composed_release(c);
 }
 
 void composed_open(uint64_t disk_limit)
@@ -187,6 +238,7 @@ void composed_close(void)
 void composed_trim(bool disk_is_low)
 {
     pthread_mutex_lock(&lock);
+    replaced_expire();
     cache_trim(&all.ready);
     if (disk_is_low && all.files)
         file_evict(file_least_used(false));
@@ -233,9 +285,10 @@ static struct composed *ready_find(struct cache_key key)
         return NULL;
     struct composed *c = container_of(cached, struct composed, cached);
     if (c->answer.valid_until_ms && clock_wall_ms() >= c->answer.valid_until_ms) {
-        cache_remove(&all.ready, cached);
+        ready_retire(c);
         return NULL;
     }
+    c->replaced_ms = 0; /* Callers who may read different packages have results with one subject. */
     if (c->file)
         c->file->used = ++all.uses;
     c->refs++;
@@ -280,7 +333,7 @@ void composed_drop(struct composed *c)
 {
     pthread_mutex_lock(&lock);
     if (cache_find(&all.ready, c->cached.key) == &c->cached)
-        cache_remove(&all.ready, &c->cached);
+        ready_retire(c);
     pthread_mutex_unlock(&lock);
     composed_release(c);
 }

@@ -76,7 +76,7 @@ static void gather_key(struct gather *g)
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         key_add(&b, names[i]);
     buf_u8(&b, g->strict);
-    buf_u8(&b, g->done != NULL);
+    buf_u8(&b, gather_reads_whole(g));
     if (g->records_owners) /* A new record confirms the present answer, but forgetting one changes it. */
         buf_u64(&b, gen_get(GEN_PURGE, (uint64_t)g->repo.id));
     if (g->records_owners && !d->kind->catalog) /* So do those from a time with other members. */
@@ -195,7 +195,7 @@ static void gather_make(struct gather *g)
         composed_fail(making, e, g->sign_err ? &g->sign_why : &why);
     } else {
         making->repo_id = g->repo.id;
-        making->place = g->done ? PLACE_MEMORY : PLACE_ANY;
+        making->place = gather_reads_whole(g) ? PLACE_MEMORY : PLACE_ANY;
         making->signer = g->signer;
         g->signer = NULL;
         const struct merging_group group = { g->repo.id, g->repo_type, g->members, g->records_owners };

@@ -43,6 +43,12 @@ struct gather {
     ARENA_ROOM(room, 512);
 };
 
+/* True if the format gets the whole result, which must then be in memory. */
+static inline bool gather_reads_whole(const struct gather *g)
+{
+    return g->done && !g->document.file;
+}
+
 /* Finds the result that a client with the address `base` would get, before any check of its pins. Calls
  * `peek` once, possibly inside the call. The request must last until then. */
 void gather_peek(struct http_request *req, const struct repo *repo, const struct document *d,

@@ -8,6 +8,7 @@
 #include "pantera/http/tether.h"
 #include "pantera/reply.h"
 #include "pantera/reply/explain.h"
+#include "src/registry/index/composed_read.h"
 #include "src/registry/index/composed_reply.h"
 #include "src/registry/index/gather.h"
 #include "src/registry/index/pins.h"
@@ -77,21 +78,31 @@ static enum err too_large_to_keep(struct why *why)
 }
 
 /* Answers with a file of the document, or of an earlier one that contains it. A document that was replaced
- * before a purge may describe the purged packages. */
+ * before a purge may describe the purged packages. With has_only_current_files, only the format gets an
+ * earlier file, so that it can check it. */
 static void answer_file(struct gather *g, struct composed *c)
 {
     const char *name = g->document.file;
     uint64_t stamp = c->purge_stamp = purge_stamp(g);
-    bool needs_older = !composed_file(c, name) && !c->kind->has_only_current_files;
+    bool needs_older = !composed_file(c, name) && (g->done || !c->kind->has_only_current_files);
     struct composed *older = needs_older ? composed_with(c->kind, g->repo.id, stamp, name) : NULL;
+    struct composed *holder = older ? older : c;
+    const struct composed_file *file = composed_file(holder, name);
     struct why why;
+    enum err e = OK;
 
-    if (c->kind->has_only_current_files && c->size > g->worker->config->cache_index_bytes / 2)
-        g->failed(g->req, too_large_to_keep(&why), &why);
-    else if (!older && !composed_file(c, name))
-        g->failed(g->req, fail(&why, ERR_NOT_FOUND, "'%.200s' not found", name), &why);
+    if (c->kind->has_only_current_files && holder->size > g->worker->config->cache_index_bytes / 2)
+        e = too_large_to_keep(&why);
+    else if (!file)
+        e = fail(&why, ERR_NOT_FOUND, "'%.200s' not found", name);
+    if (e && g->done)
+        g->done(g->req, e, &why, NULL, 0, g->arg);
+    else if (e)
+        g->failed(g->req, e, &why);
+    else if (g->done)
+        composed_file_read(g->req, holder, file, g->done, g->arg);
     else
-        composed_reply(g->req, older ? older : c, composed_file(older ? older : c, name), NULL, g->failed);
+        composed_reply(g->req, holder, file, NULL, g->failed);
     if (older)
         composed_release(older);
 }
@@ -123,7 +134,7 @@ static void gather_answer(struct gather *g, struct composed *c)
     } else {
         if (req)
             partial_warn(req, c, &g->left_out);
-        if (req && g->done)
+        if (req && gather_reads_whole(g))
             document_hand_over(g, c);
         else if (req && g->document.file)
             answer_file(g, c);
@@ -226,7 +237,7 @@ void gather_end(struct gather *g, struct composed *c)
         g->done = NULL;
         g->failed = reply_fail;
     }
-    if (g->req && g->done && c->err == OK && c->size >= READ_AT_ONCE_BELOW) {
+    if (g->req && gather_reads_whole(g) && c->err == OK && c->size >= READ_AT_ONCE_BELOW) {
         turn_await(g, c);
         return;
     }

@@ -2,8 +2,10 @@
 """A shard's name is its digest, so a block or a cooldown gives clients other shards."""
 
 import hashlib
+import itertools
 import json
 import os
+import re
 import subprocess
 import threading
 import time
@@ -27,7 +29,7 @@ from conda_kit import (
 from condas import zstd
 from fake_clock import Clock
 from format_bench import WEEK, Bench
-from pantera import PASSWORD, USER
+from pantera import PASSWORD, USER, wait_until
 
 
 @pytest.fixture(name="place")
@@ -116,6 +118,84 @@ def test_an_older_list_leads_only_to_shards_without_blocked_builds(place, cooldo
         assert versions_at(place, place.group, older[name]) == ["1.0"]
 
 
+@pytest.mark.parametrize("change", ["patched", "removed", "back-dated"])
+@pytest.mark.parametrize("padding", [0, 3 << 20], ids=["small", "large"])
+def test_a_replaced_shard_is_served_while_its_builds_are_allowed(place, change, padding):
+    """A large result has a file of its own."""
+    others = [build("tool", "2.0")]
+    others += [build("filler", str(n), text=os.urandom(15000).hex()) for n in range(padding // 15000)]
+    changed = {"patched": [build("tool", "1.0", 60, license="MIT")],
+               "removed": [],
+               "back-dated": [build("tool", "1.0", 60), build("tool", "0.9", 90)]}
+    publish(place.up, [build("tool", "1.0", 60), *others])
+    place.configure_proxy(cooldown=WEEK)
+    older = shard_paths(place, place.group)["tool"]
+    publish(place.up, changed[change] + others)
+    assert shard_paths(place, place.group)["tool"] != older
+    place.block("unrelated", "1.0")
+    assert versions_at(place, place.group, older) == ["1.0", "2.0"]
+    place.block("tool", "1.0")
+    assert b"a cooldown or a block" in place.get(place.group, older, 404).body
+
+
+def test_a_replaced_shard_is_checked_against_the_cooldown_of_its_own_member(place):
+    second = place.name + "-second"
+    place.configure_proxy(cooldown=WEEK)
+    place.configure_proxy(second, remotes=[{"url": place.up.url + "/b"}], cooldown={"duration": "PT1H"})
+    place.configure_group(members=[place.proxy, second])
+    publish(place.up, [build("lib", "1.0")])
+    publish(place.up, [build("tool", "1.0", 1)], folder="b/noarch")
+    older = shard_paths(place, place.group)["tool"]
+    publish(place.up, [], folder="b/noarch")
+    assert versions_at(place, place.group, older) == ["1.0"]
+    place.configure_proxy(second, remotes=[{"url": place.up.url + "/b"}], cooldown=WEEK)
+    place.get(place.group, older, 404)
+
+
+def test_a_user_gets_no_shard_of_another_users_list_that_the_role_does_not_name(place):
+    publish(place.up, [build("tool", "1.0"), build("secret", "1.0")])
+    place.configure_proxy(cooldown=WEEK)
+    paths, name = shard_paths(place, place.group), place.name
+    place.admin.must("PUT", f"/roles/{name}", {"permissions": {f"{place.group}/tool": ["read"]}})
+    place.admin.must("PUT", f"/users/{name}", {"pass": PASSWORD, "roles": [name]})
+    token = place.admin.must("POST", "/auth/token", {"name": name, "pass": PASSWORD})["token"]
+    publish(place.up, [build("tool", "2.0"), build("secret", "1.0")])
+    for package, status in ("tool", 200), ("secret", 404):
+        got = place.admin.repo("GET", f"/{place.group}/{paths[package]}",
+                               headers={"Authorization": f"Bearer {token}"})
+        assert got.status == status
+
+
+def test_a_shard_outlasts_the_end_of_a_block_by_ten_minutes(make_bench, tmp_path):
+    clock = Clock(tmp_path)
+    place = make_bench(env=clock.env).repositories("conda")
+    publish(place.up, [build("tool", "1.0", 60), build("tool", "2.0")])
+    place.configure_proxy(cooldown=WEEK)
+    place.bench.block(format="conda", package="tool", versions="1.0", expires="10m")
+    older = shard_paths(place, place.group)["tool"]
+    clock.set("+700")
+    wait_until("the block ends", lambda: sharded_versions(place, place.group, "tool") == ["1.0", "2.0"])
+    clock.set("+1000")
+    assert versions_at(place, place.group, older) == ["2.0"]
+    clock.set("+1500")
+    wait_until("the shard is gone", lambda: place.admin.repo("GET", f"/{place.group}/{older}").status == 404)
+
+
+@pytest.mark.parametrize(("agent", "status"), [
+    ("mamba/2.9.0 libcurl/8.21.0", 404),
+    ("conda/26.7.3 solver/libmamba conda-libmamba-solver/26.7.0 libmambapy/2.5.0", 200),
+    ("pixi/0.69.0", 200),
+])
+def test_only_mamba_gets_no_list_under_a_policy(place, agent, status):
+    publish(place.up, [build("tool", "1.0")], "shards")
+    path, headers = f"/{place.group}/{SHARD_LIST}", {"User-Agent": agent}
+    assert place.admin.repo("GET", path, headers=headers).status == 200
+    place.configure_proxy(cooldown=WEEK)
+    got = place.admin.repo("GET", path, headers=headers)
+    assert (got.status, got.headers["Vary"]) == (status, "User-Agent")
+    assert re.search("no-cache|no-store", got.headers["Cache-Control"])
+
+
 def test_upstreams_shard_is_checked_before_its_first_download(place):
     publish(place.up, [build("tool", "1.0"), build("tool", "2.0", 1), build("lib", "1.0")], "shards")
     older = shard_paths(place, place.proxy)
@@ -153,7 +233,7 @@ def test_a_large_result_catches_up_with_a_later_list(make_bench, tmp_path):
 
 
 def test_any_node_serves_the_shards_of_another_nodes_list(make_cluster):
-    first, second, _ = make_cluster().nodes
+    first, second, third = make_cluster().nodes
     bench = Bench(first, first.admin())
     try:
         place = bench.repositories("conda")
@@ -162,6 +242,9 @@ def test_any_node_serves_the_shards_of_another_nodes_list(make_cluster):
         path = shard_paths(place, place.group)["tool"]
         place.admin = second.admin()
         assert versions_at(place, place.group, path) == ["1.0", "2.0"]
+        publish(place.up, [build("tool", "2.0")])
+        assert versions_at(place, place.group, path) == ["1.0", "2.0"]
+        assert third.admin().repo("GET", f"/{place.group}/{path}").status == 404  # It never had that list.
         place.block("tool", "2.0")
         place.get(place.group, path, 404)
     finally:
@@ -346,6 +429,58 @@ def test_a_client_that_has_used_shards_follows_a_cooldown_and_a_block(place, tmp
     assert installs(tmp_path, place, repo) == "2.0"
     place.block("tool", "2.0")
     assert installs(tmp_path, place, repo) == "1.0"
+
+
+@pytest.mark.parametrize("installs", [
+    rattler_installs,
+    *(pytest.param(f, marks=pytest.mark.long) for f in (conda_installs, pixi_installs)),
+])
+def test_a_client_finishes_its_solve_although_the_upstream_patches_a_record(place, tmp_path, installs):
+    """Each request of the client finds another record, so no shard is in the current list."""
+    (file, data, record), patches = build("tool", "1.0"), itertools.count()
+
+    def patched_index(request):
+        index = {"packages": {file: {**record, "license": str(next(patches))}}}
+        request.answer(200, json.dumps(index).encode())
+
+    place.up.files[f"noarch/{file}"] = data
+    place.up.faults["noarch/repodata.json"] = patched_index
+    publish(place.up, [], folder="linux-64")
+    place.configure_proxy(cooldown=WEEK)
+    assert installs(tmp_path, place, place.group) == "1.0"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("change", ["a block", "an exception", "an upload"])
+def test_micromamba_with_default_settings_sees_changes_under_a_cooldown(place, tmp_path, change):
+    def installed():
+        return micromamba_creates(tmp_path, place, place.group, "tool", settings="{}")["tool"]
+
+    publish(place.up, [build("tool", "1.0", 300), build("tool", "2.0"), build("tool", "3.0", 1)])
+    publish(place.up, [], folder="linux-64")
+    place.configure_proxy(cooldown=WEEK)
+    assert installed() == "2.0"
+    if change == "a block":
+        place.block("tool", "2.0")
+    elif change == "an exception":
+        place.bench.cli("allow", "tool", "3.0", "--repo", place.proxy, "--reason", "reviewed")
+    else:
+        assert upload(place, "tool", "4.0").status == 201
+    assert installed() == {"a block": "1.0", "an exception": "3.0", "an upload": "4.0"}[change]
+
+
+@pytest.mark.long
+def test_micromamba_finds_all_dependencies_if_one_subdir_is_too_large_for_shards(make_bench, tmp_path):
+    place = make_bench({"cache": {"index_bytes": "64MiB"}}).repositories("conda")
+    chain = [build(f"p{n}", "1.0", depends=[f"p{n + 1}"] if n < 4 else []) for n in range(5)]
+    _, _, record = build("filler", "1.0", text="x" * 30000)
+    fillers = [(f"filler{n}-1.0-0.tar.bz2", b"", {**record, "name": f"filler{n}"}) for n in range(1200)]
+    publish(place.up, chain[::2])
+    publish(place.up, chain[1::2] + fillers, folder="linux-64")
+    place.configure_proxy(cooldown=WEEK)
+    place.get(place.group, "linux-64/repodata_shards.msgpack.zst", 404)
+    place.get(place.group, SHARD_LIST)
+    assert len(micromamba_creates(tmp_path, place, place.group, "p0")) == len(chain)
 
 
 @pytest.mark.long
