@@ -9,6 +9,7 @@
  * A *candidate* is a needed fix that is neither allowed nor marked yet. If a download of it has been
  * denied, it needs no index. A *mark* is what waiting_fixes.c lists. */
 #include <string.h>
+#include <time.h>
 
 #include "api/internal.h"
 #include "api/policy/waiting_fixes.h"
@@ -142,10 +143,19 @@ static void proxy_candidates_add(const char *name, const char *type, void *arg)
         package_candidates_add(s, &proxy, json_string_value(key));
 }
 
+/* Not the elapsed time, because on a busy node this thread mostly waits for its turn. */
+static uint64_t thread_processor_ms(void)
+{
+    struct timespec used;
+
+    check(clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used) == 0);
+    return (uint64_t)used.tv_sec * 1000 + (uint64_t)used.tv_nsec / 1'000'000;
+}
+
 static void candidates_list(struct work *work)
 {
     struct fix_search *s = container_of(work, struct fix_search, work);
-    uint64_t began_ms = clock_mono_ms();
+    uint64_t began_ms = thread_processor_ms();
 
     s->reader = meta_reader_open(cluster_data_dir(s->run->worker->cluster), &s->why);
     if (!s->reader) {
@@ -155,7 +165,7 @@ static void candidates_list(struct work *work)
     s->marked_count = fixes_marked(s->reader, &s->run->arena, &s->marked);
     repository_each(s->reader, "-proxy", NULL, proxy_candidates_add, s);
     meta_reader_close(s->reader);
-    s->pause_ms = (clock_mono_ms() - began_ms) * PAUSE_FACTOR;
+    s->pause_ms = (thread_processor_ms() - began_ms) * PAUSE_FACTOR;
 }
 
 /* --- checking one candidate --- */
