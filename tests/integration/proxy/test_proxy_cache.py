@@ -172,7 +172,8 @@ def test_the_cooldown_goes_on_after_an_eviction(admin, up):
     wait_until("two seconds of the cooldown", lambda: seconds_left() <= 3598, pause=0.2)
     put_proxy(admin, "young", up, "pypi-proxy", cooldown=rule, quota=1)
     wait_until("the eviction", lambda: figure(admin, "evictions", "young"))
-    assert versions(admin, "young") == [] and up.count("tool/") == 2
+    assert versions(admin, "young") == []
+    assert up.count("tool/") >= 2  # The new copy can be evicted too, before the request has read it.
     assert seconds_left() <= 3598
 
 
