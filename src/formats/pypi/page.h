@@ -16,8 +16,8 @@
 
 /* A page is read file by file, because 200,000 files would need a gigabyte as a tree. */
 struct page_text {
-    json_t *head;    /* "name", "project-status", "releases", if the page has them */
-    json_t *unknown; /* the keys that clients get as they are */
+    json_t *head;     /* "name", "project-status", "releases", if the page has them */
+    json_t *unknown;  /* the keys that clients get as they are */
     const char *base; /* the URL that the links of an HTML page are relative to; otherwise NULL */
     /* private */
     struct span files; /* if the page is JSON */
