@@ -73,10 +73,9 @@ def one_run(label, project, servers):
     return measured
 
 
-def rotated(servers, run):
-    """Each run has another server go first, so that none always follows the same one."""
-    first = run % len(servers)
-    return servers[first:] + servers[:first]
+def order_of(servers, run):
+    """A build is affected by the one before it, so every other run has the opposite order."""
+    return servers[::-1] if run % 2 else servers
 
 
 def summary(runs, build, server):
@@ -106,7 +105,7 @@ def measure(name, project):
             warm_up(name, project, servers[-1])
         # Measured only once, to save time. It also loads the client's program before the servers' turns.
         rows = {"no cache": {Server.name: timed_build(f"{name}, no cache", project, started(Server))}}
-        runs = [one_run(f"{name}, run {n + 1}", project, rotated(servers, n)) for n in range(RUNS)]
+        runs = [one_run(f"{name}, run {n + 1}", project, order_of(servers, n)) for n in range(RUNS)]
     return rows | {build: {s.name: summary(runs, build, s) for s in servers} for build in NODE_OF_BUILD}
 
 
