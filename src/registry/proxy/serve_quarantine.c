@@ -47,6 +47,17 @@ static void on_opened(struct source *source, void *watch)
     pending_end(watch);
 }
 
+/* True if `m` is one of several public proxies for a public name, so another one may be its mirror. */
+static bool may_have_mirror(const struct members *members, const struct group_member *m)
+{
+    if (m->is_private || members->claim.kind != CLAIM_OPEN)
+        return false;
+    for (const struct group_member *other = members->list; other < members->list + members->count; other++)
+        if (other != m && other->proxy && !other->is_private)
+            return true;
+    return false;
+}
+
 /* Returns the member if its index has to be checked now, and otherwise NULL. */
 static const struct repo *proxy_if_due(const struct serve *s, const struct group_member *m)
 {
@@ -55,9 +66,9 @@ static const struct repo *proxy_if_due(const struct serve *s, const struct group
 
     if (!proxy || proxy->settings->offline || m->standing == STANDING_STAND_IN)
         return NULL;
-    /* A proxy that has neither has not supplied the package, so its upstream need not learn the name. */
     bool has_index = member_has_file(r, m, s->want.index->path);
-    if (!has_index && !member_has_file(r, m, s->want.path))
+    bool has_supplied = has_index || member_has_file(r, m, s->want.path);
+    if (!has_supplied && !may_have_mirror(&s->members, m))
         return NULL;
     return index_watch_take_turn(s->worker, proxy, s->want.index->path, has_index) ? proxy : NULL;
 }

@@ -93,11 +93,13 @@ def test_a_lock_check_and_a_hanging_upstream(make_bench, tmp_path):
     bench.up.gate.set()
 
 
-def test_the_download_that_finds_a_quarantine_takes_no_mirror(bench):
-    proxies = [bench.proxy("pypi", f"/{folder}") for folder in ("pypi", "mirror")]
+@pytest.mark.parametrize("order", [("pypi", "mirror"), ("mirror", "pypi")], ids="-".join)
+def test_the_download_that_finds_a_quarantine_takes_no_mirror(bench, order):
+    proxies = [bench.proxy("pypi", f"/{folder}") for folder in order]
     offer_project(bench, "pypi", "quarantined")
     offer_project(bench, "mirror")
-    assert download_status(bench, bench.repository("pypi-group", members=proxies)) in (403, 404)
+    group = bench.repository("pypi-group", members=proxies)
+    holds_at_once(lambda: download_status(bench, group) in (403, 404))
 
 
 @pytest.mark.parametrize("order", [("pypi", "mirror"), ("mirror", "pypi")], ids="-".join)
