@@ -44,7 +44,24 @@ static char *script_select(sqlite3 *db, const char *query)
     return script;
 }
 
-/* Runs all migrations on an empty database, and notes what each one after the floor has added. */
+/* Skips the statements that concern something of the previous release, which `db` lacks. */
+static void script_run_partly(sqlite3 *db, const char *script)
+{
+    for (const char *end = script; (end = strchr(end, ';'));) {
+        char *statement = strndup(script, (size_t)(++end - script));
+        check(statement != NULL);
+        if (sqlite3_complete(statement)) {
+            if (sqlite3_exec(db, statement, NULL, NULL, NULL) != SQLITE_OK &&
+                strncmp(sqlite3_errmsg(db), "no such ", strlen("no such ")) != 0)
+                connection_die(db, statement);
+            script = end;
+        }
+        free(statement);
+    }
+}
+
+/* Runs the migrations after the floor on an empty database, and notes what each has added. Every new node
+ * passes through their schemas, and running the earlier ones too would delay its start. */
 static void creating_scripts_make(void)
 {
     sqlite3 *db;
@@ -53,12 +70,10 @@ static void creating_scripts_make(void)
     check(creating_scripts != NULL && sqlite3_open(":memory:", &db) == SQLITE_OK);
     connection_exec(db, "PRAGMA temp_store = MEMORY; BEGIN; " CREATE_LOCAL_STATE);
     for (size_t i = 0; i < migrations_count; i++) {
-        if (migrations[i].number <= SCHEMA_FLOOR) {
-            connection_exec(db, migrations[i].sql);
+        if (migrations[i].number <= SCHEMA_FLOOR)
             continue;
-        }
         connection_exec(db, "CREATE TEMP TABLE earlier AS SELECT name FROM main.sqlite_master");
-        connection_exec(db, migrations[i].sql);
+        script_run_partly(db, migrations[i].sql);
         creating_scripts[i] = script_select(db, CREATING_SCRIPT);
         connection_exec(db, "DROP TABLE temp.earlier");
     }
