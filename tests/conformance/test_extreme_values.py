@@ -85,6 +85,7 @@ class Uploads:
 CASES = [pytest.param(kind, spot, id=f"{kind}-{spot.name}") for kind in FORMATS for spot in SPOTS[kind.name]]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("kind, spot", CASES)
 def test_deep_uploads(place, kind, spot):
     uploads = Uploads(place, kind)
@@ -98,11 +99,13 @@ def test_deep_uploads(place, kind, spot):
         assert response.status >= 400 or not 0 < spot.levels < levels, response
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("kind, spot", CASES)
 def test_long_uploads(place, kind, spot):
     assert Uploads(place, kind).largest(lambda size: spot.upload(spot.long(size)), LONGEST) > 0
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("kind", FORMATS, ids=str)
 def test_wide_uploads(place, kind):
     assert Uploads(place, kind).largest(lambda count: kind.examples.cost.upload("1.0.0", count), WIDEST) > 0
@@ -163,6 +166,7 @@ FIELDS = [
 ]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("kind, field", FIELDS)
 def test_an_extreme_field_of_an_upstream_harms_no_other_entry(place, kind, relay, field):
     assert_offered(story_with_field(place, kind, relay, lambda body: field(body, "x" * 60_000)), relay)
@@ -180,6 +184,7 @@ def test_an_extreme_field_of_an_upstream_harms_no_other_entry(place, kind, relay
             assert not index.startswith((b"{", b"[")) or levels_of(index) < COMPOSER_LEVELS
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("kind", [kind for kind in EDITABLE if kind.has_index], ids=str)
 def test_a_long_version_of_an_upstream_harms_no_other(place, kind, relay):
     """Each hyphen begins a further list in Maven's order of versions."""

@@ -214,6 +214,7 @@ def test_a_cluster_with_a_bucket_deletes_from_a_full_index(make_cluster, s3, s3_
     index.delete_in_every_way()
 
 
+@pytest.mark.long
 def test_referrers_can_be_deleted_from_a_full_list(node):
     admin, index_type = node.admin(timeout=120), OCI_MANIFEST.replace("manifest", "index")
     repository_create(admin, "images", "docker")

@@ -2,6 +2,8 @@
 """The console serves the manual, also when nobody can sign in."""
 from pathlib import Path
 
+import pytest
+
 from browser import use
 from pantera import ROOT, wait_until
 
@@ -11,6 +13,7 @@ def test_reading_and_searching(make_node, tmp_path):
     use("manual", [make_node()], tmp_path, pages=pages)
 
 
+@pytest.mark.long
 def test_recovery_steps_without_a_majority(make_cluster, tmp_path):
     survivor, *others = make_cluster().nodes
     admin = survivor.admin()

@@ -153,7 +153,8 @@ def peak_mib(group, ended):
     return peak
 
 
-@pytest.mark.parametrize("mebibytes", [256, pytest.param(512, marks=pytest.mark.long)])
+@pytest.mark.long
+@pytest.mark.parametrize("mebibytes", [256, 512])
 def test_nothing_is_killed(make_node, s3, s3_prefix, mebibytes):
     group, ended = MemoryGroup(mebibytes), threading.Event()
     node = group.start(make_node({"storage": s3.storage(s3_prefix), "memory": "4GiB"}, start=False))

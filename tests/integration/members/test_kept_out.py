@@ -3,6 +3,8 @@
 import json
 import pathlib
 
+import pytest
+
 from membership import members, recover
 from pantera import Patient, wait_until
 
@@ -26,6 +28,7 @@ def test_a_removed_node_is_told_how_to_come_back(cluster):
     removed.wait_ready(60)
 
 
+@pytest.mark.long
 def test_a_remote_member_of_a_replaced_cluster_gets_one_message(make_cluster):
     """A restore begins with such a new cluster."""
     regions = make_cluster(remotes=1)
