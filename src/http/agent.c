@@ -37,6 +37,8 @@ static const struct known_agent {
     { .product = "hf_hub/", .habits = AGENT_READS_HUB_ERRORS | AGENT_RESTARTS_DOWNLOADS },
     { "hf_hub/", AGENT_AVOIDS_LFS, VERSION(2, 0, 0), VERSION(3, 0, 0) },
     { .product = "datasets/", .habits = AGENT_RELIES_ON_LFS },
+
+    { .product = "mamba/", .habits = AGENT_KEEPS_SHARD_LIST }, /* also micromamba */
 };
 
 /* Reads "1.2.3" or "v1.2.3-rc1". A missing number counts as 0. */

@@ -51,6 +51,10 @@ enum agent_habit {
     /* It copies a folder by the links on one HTML page, without asking for HTML. Unless a path redirects to
      * one with a slash at its end, it takes the path for a file. */
     AGENT_COPIES_FOLDERS = 1 << 15,
+
+    /* --- conda channels --- */
+    /* It keeps a list of shards for a day, whatever its Cache-Control says, and would miss a new block. */
+    AGENT_KEEPS_SHARD_LIST = 1 << 16,
 };
 
 /* True if one of the products in the request's User-Agent has this habit. */

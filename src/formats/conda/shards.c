@@ -11,6 +11,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/http/agent.h"
 #include "pantera/registry/denied.h"
 #include "pantera/reply.h"
 #include "src/formats/conda/conda.h"
@@ -274,20 +275,10 @@ static const struct document_kind list_kind = { LIST("conda-shards"), .catalog =
 static const struct document_kind group_list_kind = { LIST("conda-group-shards"), .catalog = true,
                                                       .instead = repodata_instead };
 
-/* mamba keeps a list of shards for a day, whatever its Cache-Control says, and would miss a new block. It
- * does revalidate repodata.json. micromamba also calls itself "mamba". conda reads the list itself, and names
- * libmamba only later in its User-Agent. */
-static bool client_ignores_lifetime(const struct http_request *req)
-{
-    const char *agent = http_header(req, "user-agent");
-
-    return agent && strncmp(agent, "mamba/", strlen("mamba/")) == 0;
-}
-
 static void filtered_list_get(struct http_request *req, const struct repo *repo, const char *folder)
 {
     http_set_header(req, "Vary", "User-Agent");
-    if (client_ignores_lifetime(req))
+    if (agent_has(req, AGENT_KEEPS_SHARD_LIST))
         reply_fail_text(req, ERR_NOT_FOUND, "under a cooldown or a block, mamba must read repodata.json");
     else
         conda_split_list_get(req, repo, folder);
