@@ -145,9 +145,25 @@ static int any_version_compare(const char *left, const char *right)
     return order;
 }
 
-/* mvn shows only the reason phrase of an error. */
+/* Up to 3.9, mvn shows only the reason phrase of an error. From 3.10 it shows only problem details
+ * (RFC 9457). It takes any response with such details for a failed transfer, so a missing file and a
+ * request for credentials must come without them. */
+static void maven_error(struct http_request *req, struct reply_error *e)
+{
+    static const char problem[] = "application/problem+json";
+    const char *accept = http_header(req, "accept");
+
+    reply_error_reason(req, e);
+    if (!accept || !strstr(accept, problem) || e->status == 401 || e->status == 404 || e->status == 410)
+        return;
+    reply_error_body(req, e,
+                     json_pack("{s:i, s:s, s:o}", "status", e->status, "title", err_text(e->err), "detail",
+                               reply_error_message(e)));
+    e->type = problem;
+}
+
 #define MAVEN_LAYOUT                                                                                         \
-    .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP, .error = reply_error_reason, .handle = maven_handle, \
+    .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP, .error = maven_error, .handle = maven_handle,        \
     .importable = maven_importable, .import = maven_import, .import_digests = MAVEN_DIGESTS,                 \
     .rules.is_its_files = true, .rules.family = "maven", .rules.package_key = maven_package_key,             \
     .rules.version_compare = any_version_compare, .rules.pattern_subject = PATTERNS_NAME_PATHS,              \

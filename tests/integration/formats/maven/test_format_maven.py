@@ -69,6 +69,25 @@ def test_mvn_shows_why_a_deploy_is_refused(make_node, mvn, tmp_path):
     assert versions(c) == ["1.10"]
 
 
+def test_only_a_rejection_has_problem_details(make_node):
+    """mvn 3.10 would take a 404 or a 401 with details for a failed transfer."""
+    node = make_node()
+    c = node.admin()
+    put_repo(c, "maven", snapshots=False)
+    accept = {"Accept": "application/problem+json,*/*"}
+    snapshot = "/maven/org/example/lib/1-SNAPSHOT/lib-1-SNAPSHOT.jar"
+
+    rejected = c.repo("PUT", snapshot, b"jar", accept)
+    assert rejected.headers["content-type"] == "application/problem+json"
+    assert rejected.json()["status"] == rejected.status
+    assert "accepts no snapshots" in rejected.json()["detail"]
+
+    others = (c.repo("PUT", snapshot, b"jar"), c.repo("GET", snapshot, None, accept),
+              Client(node).repo("PUT", snapshot, b"jar", accept))
+    assert [r.status for r in others] == [rejected.status, 404, 401]
+    assert not [r for r in others if "problem" in r.headers["content-type"]]
+
+
 @pytest.mark.long
 def test_refusals_have_their_reason(make_node, mvn, tmp_path):
     """No permission; no snapshots here: in mvn's own words, of a body that is larger than any buffer."""
