@@ -282,8 +282,8 @@ def test_the_upgrade_fills_the_tables_and_reads_sources_again(bench, make_node):
             + pathlib.Path(ROOT, "migrations/0055_relate_advisories.sql").read_text()
         )
     admin = node.start().admin()
-    assert admin.must("GET", "/advisories?package=npm:old")["has_data"]
-    wait_until("the rewrites", lambda: admin.api("GET", "/affected?q=CVE-9").status == 200)
+    wait_until("the coverage", lambda: admin.must("GET", "/advisories?package=npm:old")["has_data"])
+    wait_until("the relations", lambda: admin.api("GET", "/affected?q=CVE-9").status == 200)
     assert covers(admin) == ["npm"]
     wait_until("the second reading", lambda: len(bench.up.log) == 2)
     assert "If-None-Match" not in bench.up.log[1][2]

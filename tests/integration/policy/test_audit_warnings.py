@@ -110,13 +110,13 @@ def test_composer_warns_without_any_advisories(new_bench, tmp_path):
 @pytest.mark.parametrize("path, offer", [("packages.json", {"api-url": "/api"}), ("api", {"api-url": "/api"}),
                                          ("p/some/lib.json", {"metadata": True})])
 def test_composer_learns_that_a_source_stands_in_for_upstream(bench, path, offer, status):
-    """Only a package's metadata can rightly be absent. An audit never takes a 403 for an absence."""
+    """An API that upstream has announced cannot be absent. An audit never takes a 403 for an absence."""
     import_record(bench, "T-3", "Packagist")
     bench.offer("packages.json", {"metadata-url": "/p/%package%.json", "security-advisories": offer})
     bench.up.faults[path] = bench.up.status(status)
     for repo in bench.proxy("php"), bench.group("php")[0]:
         answer = bench.admin.repo("POST", f"/{repo}/security-advisories.json", b"packages[]=some/lib")
-        is_absent = status == 404 and "metadata" in offer
+        is_absent = status == 404 and path != "api"
         assert ("did not respond" in answer.json().get("warning", "")) != is_absent, (repo, answer)
 
 
