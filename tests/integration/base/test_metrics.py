@@ -100,7 +100,10 @@ def test_a_recreated_proxy_counts_from_zero(admin):
             wait_until("the file is cached", lambda: figure_of(admin, "pantera_proxy_flights") == 0)
             for _ in range(hits):
                 admin.get("/mirror/file")
-            assert values(admin, "pantera_proxy_cache_total", "result") == {"miss": 1, "hit": hits}
+            # A hit is counted after its response has been sent.
+            counts = {"miss": 1, "hit": hits}
+            wait_until("the hits are counted",
+                       lambda counts=counts: values(admin, "pantera_proxy_cache_total", "result") == counts)
             admin.must("DELETE", "/repositories/mirror")
             assert values(admin, "pantera_proxy_cache_total") == {}
 
