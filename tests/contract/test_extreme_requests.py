@@ -146,7 +146,6 @@ def try_one_step_more(probe):
     probe.server.connection.close()
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("route", [r for r in PROBED if r.method != "GET"], ids=str)
 def test_bodies(cluster, server, route):
     probe = Probe(server, route)
