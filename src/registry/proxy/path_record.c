@@ -28,7 +28,7 @@ struct note {
     struct path_record record; /* without has_copy and absence, which only rows can tell */
     int64_t doubted_ms;        /* what upstream said until then no longer saves asking it again */
     int64_t rechecked_ms;      /* monotonic; when index_recheck last doubted this index */
-    int64_t watched_ms;        /* when a download last had this index refreshed */
+    int64_t watched_ms;        /* when a download last had this index refreshed, or a fetch of it failed */
     int64_t unlisted_ms;       /* monotonic; when the index was found to lack this file */
     uint64_t index_stamp;      /* the generation of the index at that time */
     uint64_t delay_ms;         /* of upstream's last response, if that was late */
@@ -272,11 +272,19 @@ bool path_may_exist(struct worker *w, const struct repo *proxy, const char *path
     return path_plan(w, proxy, path, false, &rules) != PLAN_NOT_FOUND;
 }
 
+static void watch_note(int64_t repo_id, const char *path)
+{
+    struct note note = edit_begin(repo_id, path);
+
+    note.watched_ms = clock_wall_ms();
+    edit_end(repo_id, path, &note);
+}
+
 bool index_watch_take_turn(struct worker *w, const struct repo *proxy, const char *path, bool has_copy)
 {
     int64_t ttl_ms = proxy->settings->index_ttl_ms, now_ms = clock_wall_ms();
     int64_t period_ms = ttl_ms > WATCH_PAUSE_MS ? ttl_ms : WATCH_PAUSE_MS;
-    struct note note = note_get(proxy->id, path);
+    const struct note note = note_get(proxy->id, path);
 
     if (time_is_within(note.record.checked_ms, period_ms, now_ms) ||
         time_is_within(note.record.absent_ms, period_ms, now_ms))
@@ -286,9 +294,7 @@ bool index_watch_take_turn(struct worker *w, const struct repo *proxy, const cha
     const struct path_record record = path_record_read(w, proxy, path, has_copy);
     if (time_is_within(has_copy ? record.checked_ms : record.absent_ms, period_ms, now_ms))
         return false;
-    note = edit_begin(proxy->id, path);
-    note.watched_ms = now_ms;
-    edit_end(proxy->id, path, &note);
+    watch_note(proxy->id, path);
     return true;
 }
 
@@ -299,6 +305,8 @@ enum answer path_settle(const struct repo *proxy, const char *path, const struct
 
     if (outcome->err != OK && (answer == ANSWER_COPY || answer == ANSWER_STALE_COPY))
         path_note_checked(proxy->id, path, answer == ANSWER_STALE_COPY);
+    else if (outcome_kind(outcome) > OUTCOME_ABSENT)
+        watch_note(proxy->id, path);
     if (answer != ANSWER_STALE_ABSENCE)
         return answer;
     *outcome = outcome_not_found(path);
