@@ -22,9 +22,9 @@ def api_token(admin, label="test"):
 
 
 def tgz(name, version, files=None, **manifest):
-    """A package as bytes, as npm packs it."""
+    """A package as bytes, as npm packs it: the same content always gives the same bytes."""
     out = io.BytesIO()
-    with tarfile.open(fileobj=out, mode="w:gz") as t:
+    with tarfile.open(fileobj=out, mode="w:gz", mtime=0) as t:
         everything = {"package.json": json.dumps({"name": name, "version": version, **manifest}),
                       "index.js": "module.exports = 1\n", **(files or {})}
         for path, text in everything.items():
