@@ -461,7 +461,10 @@ void meta_apply_migration(struct meta *m, uint64_t index, int number)
     const struct migration *migration = migration_find(number);
     if (!migration)
         log_fatal("storage", "migration %d is not supported by this version; upgrade this node", number);
-    connection_exec(m->connection.db, "PRAGMA temp_store = FILE"); /* it may sort or rewrite a whole table */
+    /* An old migration may sort or rewrite a whole table. Later ones do without this switch, because with
+     * stand-ins it makes SQLite read the whole schema again. */
+    if (number <= SCHEMA_FLOOR)
+        connection_exec(m->connection.db, "PRAGMA temp_store = FILE");
     wal_begin(&m->connection);
     if (number > m->schema) {
         if (m->schema == 0) {
@@ -477,7 +480,7 @@ void meta_apply_migration(struct meta *m, uint64_t index, int number)
     }
     commit_at(m, index, true);
     connection_exec(m->connection.db, "PRAGMA temp_store = MEMORY");
-    stand_ins_renew(&m->connection, m->schema); /* Changing temp_store drops all temporary tables. */
+    stand_ins_renew(&m->connection, m->schema);
     gen_bump_all();
 }
 
