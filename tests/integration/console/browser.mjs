@@ -58,7 +58,7 @@ if (order.consoles.length > 1) {
 }
 
 // No button is at work, and no screen is on its way.
-const settled = () => page.locator('[aria-busy=true], .progress:not([hidden])').first().waitFor({ state: 'detached' });
+export const settled = () => page.locator('[aria-busy=true], .progress:not([hidden])').first().waitFor({ state: 'detached' });
 
 // The screen in both themes, wide and narrow: nothing that axe-core objects to, nothing wider than the window.
 // Every form except the one for signing in links to the manual.
