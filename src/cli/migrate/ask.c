@@ -87,13 +87,11 @@ static struct answer call_finish(struct call *c)
     return c->answer;
 }
 
-/* Returns true if Pantera has rejected the session. */
-static bool questions_send(struct cli *cli, struct arena *a, const struct question *list, size_t count,
+static void questions_send(struct cli *cli, struct arena *a, const struct question *list, size_t count,
                            struct answer *ret)
 {
     struct call calls[QUESTIONS_AT_ONCE];
     struct exchange *exchanges[QUESTIONS_AT_ONCE] = { 0 };
-    bool is_signed_out = false;
 
     check(count <= QUESTIONS_AT_ONCE);
     for (size_t i = 0; i < count; i++) {
@@ -101,18 +99,24 @@ static bool questions_send(struct cli *cli, struct arena *a, const struct questi
         exchanges[i] = &calls[i].exchange;
     }
     exchanges_run(cli, exchanges, count);
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count; i++)
         ret[i] = call_finish(&calls[i]);
-        is_signed_out |= list[i].ours && ret[i].status == 401;
-    }
-    return is_signed_out;
 }
 
 void ask_together(struct cli *cli, struct arena *a, const struct question *list, size_t count,
                   struct answer *ret)
 {
-    if (questions_send(cli, a, list, count, ret) && cli_sign_in(cli) == CLI_OK)
-        (void)questions_send(cli, a, list, count, ret);
+    bool is_renewed = false;
+
+    questions_send(cli, a, list, count, ret);
+    for (size_t i = 0; i < count; i++) { /* The session can expire between two requests of the list. */
+        if (!list[i].ours || ret[i].status != 401)
+            continue;
+        if (!is_renewed && cli_sign_in(cli) != CLI_OK)
+            return;
+        is_renewed = true;
+        questions_send(cli, a, &list[i], 1, &ret[i]);
+    }
 }
 
 struct answer ask(struct cli *cli, struct arena *a, struct question q)

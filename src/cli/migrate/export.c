@@ -18,7 +18,7 @@
 
 static void text_export(struct export_run *x, const char *path, const char *text, bool is_needed)
 {
-    file_export(
+    text_file_write(
         x, (struct exported){ .path = path, .text = text, .is_generated = true, .is_needed = is_needed });
 }
 
@@ -78,6 +78,28 @@ static const char *layout_index(const struct image *image)
     return json_text(image->arena, json_pack("{s:i, s:o}", "schemaVersion", 2, "manifests", index));
 }
 
+/* Returns true if the earlier export lacks one of them. */
+static bool layers_export(struct export_run *x, const struct image *image)
+{
+    struct arena *a = image->arena;
+    struct exported *layers = arena_alloc(a, json_object_size(image->blobs) * sizeof *layers), *next = layers;
+    bool has_new_layer = false;
+    const char *digest;
+    json_t *size;
+
+    json_object_foreach (image->blobs, digest, size) {
+        *next =
+            (struct exported){ .path = layout_blob_path(a, image->name, digest),
+                               .url = arena_printf(a, "%s%s/blobs/%s", image->from->url, image->name, digest),
+                               .sha256 = digest + strlen("sha256:"),
+                               .is_generated = true };
+        has_new_layer |= !export_list_has(x->since, next->path, next->sha256);
+        next++;
+    }
+    files_write(x, layers, (size_t)(next - layers));
+    return has_new_layer;
+}
+
 /* An increment has only the new layers of an image, but all its manifests and tags, so that the
  * layout is valid. The list tells an import which of them are new. */
 static void image_export(struct export_run *x, const struct image *image)
@@ -97,18 +119,11 @@ static void image_export(struct export_run *x, const struct image *image)
                         json_string_value(value));
     json_object_foreach (image->tags, key, value)
         tag_export(x, arena_printf(a, "%s:%s", name, key), json_string_value(value) + strlen("sha256:"));
-    json_object_foreach (image->blobs, key, value) {
-        struct exported layer = { .path = layout_blob_path(a, name, key),
-                                  .url = arena_printf(a, "%s%s/blobs/%s", image->from->url, name, key),
-                                  .sha256 = key + 7,
-                                  .is_generated = true };
-        has_changed |= !export_list_has(x->since, layer.path, layer.sha256);
-        file_export(x, layer);
-    }
+    has_changed |= layers_export(x, image);
     json_object_foreach (image->manifests, key, value)
-        file_export(x, (struct exported){ .path = layout_blob_path(a, name, key),
-                                          .text = json_get_text(value, "text"),
-                                          .is_needed = has_changed });
+        text_file_write(x, (struct exported){ .path = layout_blob_path(a, name, key),
+                                              .text = json_get_text(value, "text"),
+                                              .is_needed = has_changed });
     text_export(x, index_path, index, has_changed);
     text_export(x, arena_printf(a, "%s/oci-layout", name), "{\"imageLayoutVersion\":\"1.0.0\"}", has_changed);
 }
@@ -223,16 +238,26 @@ static void stored_add(const struct export_run *x, struct stored_files *files, c
                            .time_ms = stored_date(item, "created") };
 }
 
+static struct question index_question(const struct export_run *x, struct arena *a, const char *path)
+{
+    return (struct question){ .url = arena_printf(a, "%s%s", x->url, path), .ours = true };
+}
+
+/* Returns "" after an error. */
+static const char *index_body(struct export_run *x, struct arena *a, const char *path, const struct answer *r)
+{
+    if (r->status != 200 && !(r->status == 404 && x->is_cache)) /* The upstream may have removed it. */
+        migration_fail(&x->m, "%s/%s: %s", x->repo, path, answer_error(a, r));
+    return r->status == 200 ? r->body : "";
+}
+
 static const char *index_text(struct export_run *x, struct arena *a, const char *path, bool is_packed)
 {
-    struct answer r =
-        ask(x->m.cli, a, (struct question){ .url = arena_printf(a, "%s%s", x->url, path), .ours = true });
+    struct answer r = ask(x->m.cli, a, index_question(x, a, path));
 
     if (is_packed)
         r = answer_unpacked(a, r);
-    if (r.status != 200 && !(r.status == 404 && x->is_cache)) /* The upstream may have removed it. */
-        migration_fail(&x->m, "%s/%s: %s", x->repo, path, answer_error(a, &r));
-    return r.status == 200 ? r.body : "";
+    return index_body(x, a, path, &r);
 }
 
 /* Adds the packages of a suite under dists/SUITE/COMPONENT/, from where an import puts them back. Adds their
@@ -291,29 +316,51 @@ static const char *packument_trim(struct arena *a, const json_t *packument, cons
     return json_object_size(versions) ? json_text(a, json_incref(trimmed)) : NULL;
 }
 
+/* `tarballs`: the exported files of each package. */
+static void packument_round_export(struct export_run *x, const char *const *names, size_t count,
+                                   const json_t *tarballs)
+{
+    struct question questions[QUESTIONS_AT_ONCE];
+    struct answer answers[QUESTIONS_AT_ONCE];
+    struct arena a;
+
+    arena_init(&a);
+    for (size_t i = 0; i < count; i++)
+        questions[i] = index_question(x, &a, percent_encode(&a, names[i], true));
+    ask_together(x->m.cli, &a, questions, count, answers);
+    for (size_t i = 0; i < count; i++) {
+        const char *text = index_body(x, &a, names[i], &answers[i]);
+        if (x->is_cache) {
+            json_t *packument = json_read(text, strlen(text), 0, NULL);
+            text = packument_trim(&a, packument, json_object_get(tarballs, names[i]));
+            json_decref(packument);
+        }
+        if (text && *text)
+            text_export(x, arena_printf(&a, "%s/meta.json", names[i]), text, false);
+    }
+    arena_release(&a);
+}
+
 /* A package's document has its tags and deprecations. */
 static void packuments_export(struct export_run *x, struct arena *a)
 {
-    json_t *packages = json_in(a, json_object()), *value;
-    const char *key;
-    struct arena scratch;
+    json_t *tarballs = json_in(a, json_object()), *entry;
+    const char **names = NULL, *path;
+    size_t count = 0;
 
-    json_object_foreach (x->files, key, value) {
-        const char *package = npm_package_of(a, key);
-        if (package && !json_object_get(packages, package))
-            json_object_set_new(packages, package, json_array());
-        if (package)
-            json_array_append_new(json_object_get(packages, package), json_string(key));
+    json_object_foreach (x->files, path, entry) {
+        const char *package = npm_package_of(a, path);
+        if (!package)
+            continue;
+        if (!json_object_get(tarballs, package)) {
+            json_object_set_new(tarballs, package, json_array());
+            names = arena_grow(a, names, count, sizeof *names);
+            names[count++] = package;
+        }
+        json_array_append_new(json_object_get(tarballs, package), json_string(path));
     }
-    arena_init(&scratch);
-    json_object_foreach (packages, key, value) {
-        const char *text = index_text(x, &scratch, percent_encode(&scratch, key, true), false);
-        if (x->is_cache)
-            text = packument_trim(&scratch, json_in(&scratch, json_read(text, strlen(text), 0, NULL)), value);
-        if (text && *text)
-            text_export(x, arena_printf(&scratch, "%s/meta.json", key), text, false);
-        arena_release(&scratch);
-    }
+    for (size_t first = 0; first < count; first += QUESTIONS_AT_ONCE)
+        packument_round_export(x, names + first, round_size(count - first), tarballs);
 }
 
 /* Maven finds a plugin by its prefix in the metadata of the plugin's group ID. */
@@ -352,7 +399,7 @@ static void files_export(struct export_run *x, struct arena *a, const json_t *re
     json_object_foreach (here->by_path, path, item)
         if (!json_object_get(done, path))
             stored_add(x, &files, item, path);
-    stored_files_export(x, files.list, files.count);
+    files_write(x, files.list, files.count);
     if (entry_is(repo, "npm"))
         packuments_export(x, a);
     if (x->is_cache && (entry_is(repo, "maven") || entry_is(repo, "gradle")))

@@ -35,6 +35,7 @@ struct exported {
     bool is_generated;    /* see export_list.h */
     bool is_needed;       /* also if the earlier export had it */
     const char *takedown; /* why a cached file counts as taken down, or NULL; set by takedowns_find */
+    bool is_listed;       /* it was written, now or by an earlier export; set by files_write */
 };
 
 /* Sets `previous`. Prints the error and returns false if the folder holds another export. */
@@ -42,9 +43,10 @@ bool export_folder_claim(struct export_run *x);
 /* Sets `since`, and dates this export after that one. Prints the error and returns false on failure. */
 bool export_since_read(struct export_run *x, const char *path);
 void tag_export(struct export_run *x, const char *name, const char *sha256); /* "IMAGE:TAG" */
-void file_export(struct export_run *x, struct exported e); /* a part of an image, or an index */
-/* Exports those of the files that the policy allows and the upstream has not taken down. */
-void stored_files_export(struct export_run *x, struct exported *files, size_t count);
+/* Either all files have `stored`, or none has. Of those that have, it leaves out what the policy rejects
+ * or the upstream has taken down. */
+void files_write(struct export_run *x, struct exported *files, size_t count);
+void text_file_write(struct export_run *x, struct exported e);
 /* `name` is a file's path, or IMAGE:TAG or IMAGE@DIGEST. */
 void export_withhold(struct export_run *x, const char *name, const char *reason);
 void export_list_write(struct export_run *x);

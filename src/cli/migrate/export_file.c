@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writes one file of an export, and lists it. A file gets its name only when it has the right digest, and a
+/* Writes the files of an export, and lists them. A file gets its name only when it has the right digest, and a
  * second run keeps the files that are right.
  *
  *   export_since_read     reads the list of --since, and marks its entries as "earlier" (export_list.h)
  *   export_folder_claim   reads the list that an earlier run left in this folder, as `previous`
- *   stored_files_export   checks that the policy allows each file and upstream still has it, and writes it
- *   file_export           writes a file that needs neither check
+ *   files_write           checks that the policy allows stored files and upstream still has them, and
+ *                         downloads several at a time
+ *   text_file_write       writes an index or a manifest
  *   export_list_write     deals with the files that are no longer exported, and writes the new list */
 #include <errno.h>
 #include <stdlib.h>
@@ -17,6 +18,7 @@
 #include "pantera/base/text.h"
 #include "src/cli/migrate/export.h"
 
+#define DRAFT_PREFIX ".pantera-export-"
 enum { BATCH_FILES = 256 }; /* are checked together, and then written */
 
 bool file_sha256_read(FILE *file, char ret_hex[65])
@@ -44,19 +46,41 @@ const char *text_sha256(struct arena *a, const char *text)
     return hex;
 }
 
-/* Returns NULL, or the error. */
-static const char *content_write(struct export_run *x, const struct exported *e, FILE *file)
+/* --- writing --- */
+
+struct draft { /* a file under a temporary name */
+    struct exported *file;
+    const char *path, *partial;
+    FILE *stream;
+};
+
+/* `slot` tells apart the drafts that are open together. */
+static const char *draft_path(struct export_run *x, size_t slot)
 {
-    struct answer r = { .status = 200 };
+    return arena_printf(&x->arena, "%s/" DRAFT_PREFIX "%zu", x->folder, slot);
+}
+
+/* Prints the error and returns false on failure. */
+static bool draft_open(struct export_run *x, struct exported *e, size_t slot, struct draft *ret)
+{
+    *ret = (struct draft){ .file = e,
+                           .path = arena_printf(&x->arena, "%s/%s", x->folder, e->path),
+                           .partial = draft_path(x, slot) };
+    cli_folders_make(&x->arena, ret->path);
+    ret->stream = fopen(ret->partial, "w+e");
+    if (!ret->stream)
+        migration_fail(&x->m, "%s: %s", ret->path, strerror(errno));
+    return ret->stream != NULL;
+}
+
+/* Verifies and dates what has been written. Returns NULL, or the error. */
+static const char *draft_complete(const struct export_run *x, const struct draft *d)
+{
+    const struct exported *e = d->file;
     char hex[65];
 
-    if (e->url)
-        r = ask(x->m.cli, &x->arena, (struct question){ .url = e->url, .ours = true, .to = file });
-    else if (e->text)
-        (void)fputs(e->text, file);
-    if (r.status != 200)
-        return answer_error(&x->arena, &r);
-    if (fflush(file) || ferror(file) || fseek(file, 0, SEEK_SET) || !file_sha256_read(file, hex))
+    if (fflush(d->stream) || ferror(d->stream) || fseek(d->stream, 0, SEEK_SET) ||
+        !file_sha256_read(d->stream, hex))
         return "cannot write the file; is the disk full?";
     if (e->sha256 && strcmp(hex, e->sha256) != 0)
         return x->is_cache
@@ -64,25 +88,54 @@ static const char *content_write(struct export_run *x, const struct exported *e,
                      "another file, run the export again"
                    : "the download does not match the listed digest";
     struct timespec time = { .tv_sec = e->time_ms / 1000, .tv_nsec = e->time_ms > 0 ? 0 : UTIME_NOW };
-    return futimens(fileno(file), (struct timespec[]){ time, time }) ? strerror(errno) : NULL;
+    return futimens(fileno(d->stream), (struct timespec[]){ time, time }) ? strerror(errno) : NULL;
 }
 
-/* Prints the error and returns false if the file could not be written. */
-static bool file_write(struct export_run *x, const struct exported *e, const char *path)
+/* Gives the draft its name and sets `is_listed`, or prints the error. `error`: of the download, or NULL. */
+static void draft_close(struct export_run *x, const struct draft *d, const char *error)
 {
-    const char *partial = arena_printf(&x->arena, "%s/.pantera-export", x->folder);
-
-    cli_folders_make(&x->m.cli->arena, path);
-    FILE *file = fopen(partial, "w+e");
-    const char *error = file ? content_write(x, e, file) : strerror(errno);
-    if (file && (fclose(file) || (!error && rename(partial, path))))
+    if (!error)
+        error = draft_complete(x, d);
+    if (fclose(d->stream) || (!error && rename(d->partial, d->path)))
         error = strerror(errno);
     if (error) {
-        (void)unlink(partial);
-        migration_fail(&x->m, "%s: %s", path, error);
+        (void)unlink(d->partial);
+        migration_fail(&x->m, "%s: %s", d->path, error);
     }
-    return !error;
+    d->file->is_listed = !error;
 }
+
+static void text_write(struct export_run *x, struct exported *e)
+{
+    struct draft draft;
+
+    if (!draft_open(x, e, 0, &draft))
+        return;
+    (void)fputs(e->text, draft.stream);
+    draft_close(x, &draft, NULL);
+}
+
+/* The server may have to wait for its bucket, so the files of a round are downloaded at the same time. */
+static void round_download(struct export_run *x, struct exported *const *files, size_t count)
+{
+    struct draft drafts[QUESTIONS_AT_ONCE];
+    struct question questions[QUESTIONS_AT_ONCE];
+    struct answer answers[QUESTIONS_AT_ONCE];
+    size_t opened = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (!draft_open(x, files[i], opened, &drafts[opened]))
+            continue;
+        questions[opened] =
+            (struct question){ .url = files[i]->url, .ours = true, .to = drafts[opened].stream };
+        opened++;
+    }
+    ask_together(x->m.cli, &x->arena, questions, opened, answers);
+    for (size_t i = 0; i < opened; i++)
+        draft_close(x, &drafts[i], answers[i].status == 200 ? NULL : answer_error(&x->arena, &answers[i]));
+}
+
+/* --- choosing and listing --- */
 
 void export_withhold(struct export_run *x, const char *name, const char *reason)
 {
@@ -100,17 +153,12 @@ void export_withhold(struct export_run *x, const char *name, const char *reason)
     }
 }
 
-/* The policy may have changed since an earlier run, so this asks even about a file that is not downloaded.
- * HEAD does not count as a download, but only GET has the reason for a refusal. */
-static bool policy_allows(struct export_run *x, const struct exported *e)
+/* For a file whose HEAD request has failed. Only GET has the reason for a refusal. */
+static bool download_is_allowed(struct export_run *x, const struct exported *e)
 {
-    struct question q = { .method = "HEAD", .url = e->url, .ours = true };
-
-    if (ask(x->m.cli, &x->arena, q).status == 200)
-        return true;
-    q.method = NULL;
-    q.header = "Range: bytes=0-0";
+    const struct question q = { .url = e->url, .ours = true, .header = "Range: bytes=0-0" };
     struct answer r = ask(x->m.cli, &x->arena, q);
+
     if (r.status == 200 || r.status == 206 || r.status == 416) /* An empty file has no first byte. */
         return true;
     if (r.status == 403)
@@ -141,24 +189,54 @@ void tag_export(struct export_run *x, const char *name, const char *sha256)
     json_object_set_new(x->tags, name, entry_new(x->since_tags, name, sha256, "earlier"));
 }
 
-static void allowed_export(struct export_run *x, const struct exported *e)
+static void file_list(struct export_run *x, const struct exported *e)
 {
-    const char *path = arena_printf(&x->arena, "%s/%s", x->folder, e->path);
-
-    if (!e->is_needed && export_list_has(x->since, e->path, e->sha256))
-        x->earlier++;
-    else if (file_has_sha256(path, e->sha256))
-        x->present++;
-    else if (file_write(x, e, path))
-        x->written++;
-    else
-        return;
     json_t *entry = entry_new(x->since, e->path, e->sha256, e->is_needed ? "repeated" : "earlier");
+
     if (e->is_generated)
         json_object_set_new(entry, "generated", json_true());
     if (e->stored)
         json_object_set_new(entry, "published_ms", json_integer(e->time_ms));
     json_object_set_new(x->files, e->path, entry);
+}
+
+/* Counts a file that an earlier export has carried, or that the folder already has. */
+static bool is_exported(struct export_run *x, const struct exported *e)
+{
+    if (!e->is_needed && export_list_has(x->since, e->path, e->sha256))
+        x->earlier++;
+    else if (file_has_sha256(arena_printf(&x->arena, "%s/%s", x->folder, e->path), e->sha256))
+        x->present++;
+    else
+        return false;
+    return true;
+}
+
+static void allowed_export(struct export_run *x, struct exported *const *files, size_t count)
+{
+    struct exported *downloads[BATCH_FILES];
+    size_t download_count = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        struct exported *e = files[i];
+        e->is_listed = is_exported(x, e);
+        if (e->is_listed)
+            continue;
+        if (e->url) {
+            downloads[download_count++] = e;
+        } else {
+            text_write(x, e);
+            x->written += e->is_listed;
+        }
+    }
+    for (size_t first = 0; first < download_count; first += QUESTIONS_AT_ONCE)
+        round_download(x, downloads + first, round_size(download_count - first));
+    for (size_t i = 0; i < download_count; i++)
+        x->written += downloads[i]->is_listed;
+    for (size_t i = 0; i < count; i++)
+        if (files[i]->is_listed)
+            file_list(x, files[i]);
+    arena_reset(&x->arena);
 }
 
 /* Prints the error and returns false if the export cannot have a file at this path. */
@@ -169,49 +247,79 @@ static bool path_is_usable(struct export_run *x, const char *path)
     else if (strcmp(path, EXPORT_LIST_NAME) == 0)
         migration_fail(&x->m, "%s/%s: the export needs this name for its list; download the file by itself",
                        x->folder, path);
+    else if (strncmp(path, DRAFT_PREFIX, strlen(DRAFT_PREFIX)) == 0)
+        migration_fail(&x->m,
+                       "%s/%s: the export needs this name while it writes; download the file by itself",
+                       x->folder, path);
     else
         return true;
     return false;
 }
 
-void file_export(struct export_run *x, struct exported e)
+/* The policy may have changed since an earlier run, so this asks even about files that are not downloaded.
+ * HEAD does not count as a download. Moves the allowed files to the front, and returns their number. */
+static size_t allowed_keep(struct export_run *x, struct exported **files, size_t count)
 {
-    if (e.text && !e.sha256)
-        e.sha256 = text_sha256(&x->arena, e.text);
-    if (path_is_usable(x, e.path))
-        allowed_export(x, &e);
-    arena_reset(&x->arena);
+    struct question questions[QUESTIONS_AT_ONCE];
+    struct answer answers[QUESTIONS_AT_ONCE];
+    size_t kept = 0;
+
+    for (size_t first = 0; first < count; first += QUESTIONS_AT_ONCE) {
+        size_t size = round_size(count - first);
+        for (size_t i = 0; i < size; i++)
+            questions[i] = (struct question){ .method = "HEAD", .url = files[first + i]->url, .ours = true };
+        ask_together(x->m.cli, &x->arena, questions, size, answers);
+        for (size_t i = 0; i < size; i++)
+            if (answers[i].status == 200 || download_is_allowed(x, files[first + i]))
+                files[kept++] = files[first + i];
+        arena_reset(&x->arena);
+    }
+    return kept;
+}
+
+/* Moves the files that their upstream still has to the front, and returns their number. */
+static size_t offered_keep(struct export_run *x, struct exported **files, size_t count)
+{
+    size_t kept = 0;
+
+    takedowns_find(x, files, count);
+    for (size_t i = 0; i < count; i++) {
+        if (files[i]->takedown) {
+            export_withhold(x, files[i]->path, files[i]->takedown);
+            x->taken_down++;
+        } else {
+            files[kept++] = files[i];
+        }
+    }
+    return kept;
 }
 
 /* The policy comes first, so that the upstream is not asked about a name that it must not learn. */
 static void batch_export(struct export_run *x, struct exported *files, size_t count)
 {
-    struct exported *allowed[BATCH_FILES];
-    size_t allowed_count = 0;
+    struct exported *chosen[BATCH_FILES] = { 0 };
+    size_t chosen_count = 0;
 
-    for (size_t i = 0; i < count; i++) {
-        if (path_is_usable(x, files[i].path) && policy_allows(x, &files[i]))
-            allowed[allowed_count++] = &files[i];
-        arena_reset(&x->arena);
-    }
-    if (x->is_cache)
-        takedowns_find(x, allowed, allowed_count);
-    for (size_t i = 0; i < allowed_count; i++) {
-        const struct exported *e = allowed[i];
-        if (e->takedown) {
-            export_withhold(x, e->path, e->takedown);
-            x->taken_down++;
-        } else {
-            allowed_export(x, e);
-        }
-        arena_reset(&x->arena);
-    }
+    for (struct exported *e = files; e < files + count; e++)
+        if (path_is_usable(x, e->path))
+            chosen[chosen_count++] = e;
+    if (files->stored)
+        chosen_count = allowed_keep(x, chosen, chosen_count);
+    if (files->stored && x->is_cache)
+        chosen_count = offered_keep(x, chosen, chosen_count);
+    allowed_export(x, chosen, chosen_count);
 }
 
-void stored_files_export(struct export_run *x, struct exported *files, size_t count)
+void files_write(struct export_run *x, struct exported *files, size_t count)
 {
     for (size_t first = 0; first < count; first += BATCH_FILES)
         batch_export(x, files + first, count - first < BATCH_FILES ? count - first : BATCH_FILES);
+}
+
+void text_file_write(struct export_run *x, struct exported e)
+{
+    e.sha256 = text_sha256(&x->arena, e.text);
+    files_write(x, &e, 1);
 }
 
 /* Earlier releases let a hosted repository share a folder with other exports, so that is only a warning. */
@@ -316,6 +424,8 @@ void export_list_write(struct export_run *x)
 {
     const char *path = arena_printf(&x->arena, "%s/" EXPORT_LIST_NAME, x->folder);
 
+    for (size_t slot = 0; slot < QUESTIONS_AT_ONCE; slot++) /* An interrupted run leaves its drafts behind. */
+        (void)unlink(draft_path(x, slot));
     if (x->is_cache)
         outdated_files_remove(x);
     else
@@ -325,9 +435,9 @@ void export_list_write(struct export_run *x)
     json_object_update_missing(x->tags, x->since_tags);
     json_t *list = json_pack("{s:s, s:o, s:I, s:O, s:O}", "repository", x->repo, "name", folder_name(x),
                              "exported_ms", (json_int_t)x->exported_ms, "files", x->files, "tags", x->tags);
-    const struct exported file = { .text = json_text(&x->arena, list) };
+    struct exported file = { .path = EXPORT_LIST_NAME, .text = json_text(&x->arena, list) };
     if (strlen(file.text) <= MIB(EXPORT_LIST_MIB_MAX)) {
-        (void)file_write(x, &file, path);
+        text_write(x, &file);
         return;
     }
     (void)unlink(path); /* An earlier run's list would not match the folder. */

@@ -90,6 +90,11 @@ struct answer ask(struct cli *cli, struct arena *a, struct question q);
 enum { QUESTIONS_AT_ONCE = 8 };
 void ask_together(struct cli *cli, struct arena *a, const struct question *list, size_t count,
                   struct answer *ret);
+/* How many of the `remaining` requests go into the next call. */
+static inline size_t round_size(size_t remaining)
+{
+    return remaining < QUESTIONS_AT_ONCE ? remaining : QUESTIONS_AT_ONCE;
+}
 json_t *answer_json(struct arena *a, const struct answer *r);      /* NULL unless it is a 200 with JSON */
 const char *answer_error(struct arena *a, const struct answer *r); /* "HTTP 403: the server's message" */
 struct answer answer_unpacked(struct arena *a, struct answer r);   /* a 200 without its compression */
