@@ -30,6 +30,7 @@ struct export_intake {
     int64_t exported_ms;          /* 0: the list is of 0.7.0, and counts as older than any other */
     bool restores;                /* --restore */
     json_t *rejected, *replacing; /* sets of paths */
+    json_t *receipts;             /* {KEY: {sha256?, exported_ms}}: those that have been read */
     json_t *awaited;              /* {ITEM: {key, sha256, arrived?}}: these need a new receipt */
     struct inventory here;        /* read when it is first needed */
     bool has_read_inventory, has_images;
@@ -79,26 +80,46 @@ static bool file_is_here(struct export_intake *in, struct arena *a, const char *
     return format && format->import_places && json_object_get(in->here.by_digest, sha256);
 }
 
-static struct receipt receipt_of(struct export_intake *in, struct arena *a, const char *key)
+static const char *receipt_name(const struct export_intake *in, struct arena *a, const char *key)
 {
-    struct receipt receipt = { 0 };
-    const char *error = NULL;
-
-    if (!in->receipt_error)
-        error = receipt_read(in->im, a, arena_printf(a, "%s%s", in->prefix, key), &receipt);
-    if (error)
-        in->receipt_error = arena_strdup(&in->im->cli->arena, error);
-    return receipt;
+    return arena_printf(a, "%s%s", in->prefix, key);
 }
 
-static void receipt_keep(struct export_intake *in, struct arena *a, const char *key, struct receipt receipt)
+/* Reads the receipts of an array of keys. After an error, no key has one. */
+static void receipts_load(struct export_intake *in, const json_t *keys)
 {
-    const char *error = NULL;
+    struct arena *a = &in->im->cli->arena;
+    size_t count = json_array_size(keys);
+    struct receipt *list = arena_alloc(a, count * sizeof *list);
 
+    for (size_t i = 0; i < count; i++)
+        list[i] = (struct receipt){ .name = receipt_name(in, a, json_string_value(json_array_get(keys, i))) };
     if (!in->receipt_error)
-        error = receipt_write(in->im, a, arena_printf(a, "%s%s", in->prefix, key), receipt);
-    if (error)
-        in->receipt_error = arena_strdup(&in->im->cli->arena, error);
+        in->receipt_error = receipts_read(in->im, a, list, count);
+    for (size_t i = 0; i < count; i++)
+        json_object_set_new(in->receipts, json_string_value(json_array_get(keys, i)),
+                            json_pack("{s:s*, s:I}", "sha256", list[i].sha256, "exported_ms",
+                                      (json_int_t)list[i].exported_ms));
+}
+
+static struct receipt receipt_of(struct export_intake *in, struct arena *a, const char *key)
+{
+    if (!json_object_get(in->receipts, key))
+        receipts_load(in, json_in(a, json_pack("[s]", key)));
+    const json_t *receipt = json_object_get(in->receipts, key);
+    return (struct receipt){ .sha256 = json_string_at(receipt, "sha256"),
+                             .exported_ms = json_integer_value(json_object_get(receipt, "exported_ms")) };
+}
+
+static void receipts_keep(struct export_intake *in, const struct receipt *list, size_t count)
+{
+    if (!in->receipt_error)
+        in->receipt_error = receipts_write(in->im, &in->im->cli->arena, list, count);
+}
+
+static void unfinished_set(struct export_intake *in, struct arena *a, int64_t exported_ms)
+{
+    receipts_keep(in, &(struct receipt){ receipt_name(in, a, UNFINISHED_KEY), NO_CONTENT, exported_ms }, 1);
 }
 
 /* Also prepares the new receipt, which is written if `item` arrives. */
@@ -360,6 +381,24 @@ static void earlier_file_check(struct export_intake *in, struct arena *a, const 
         path, export_list_origin(a, entry), in->im->repo);
 }
 
+/* The verdicts will need these receipts, and reading them together saves a round trip for each. */
+static void receipts_preload(struct export_intake *in)
+{
+    json_t *keys = json_array(), *entry;
+    const char *key;
+
+    json_object_foreach (in->files, key, entry) {
+        bool is_layer = in->has_images && json_flag_at(entry, "generated");
+        if (!is_layer && !json_flag_at(entry, "earlier"))
+            json_array_append_new(keys, json_string(key));
+    }
+    json_object_foreach (in->tags, key, entry)
+        if (!json_flag_at(entry, "earlier"))
+            json_array_append_new(keys, json_string(key));
+    receipts_load(in, keys);
+    json_decref(keys);
+}
+
 /* Images are judged later, when their layouts have been read. */
 static void entries_judge(struct export_intake *in, struct arena *a)
 {
@@ -391,7 +430,7 @@ static void unfinished_mark(struct export_intake *in, struct arena *a)
                 "and tags; repeat that import afterwards");
         return;
     }
-    receipt_keep(in, a, UNFINISHED_KEY, (struct receipt){ NO_CONTENT, in->exported_ms });
+    unfinished_set(in, a, in->exported_ms);
     in->is_marked = true;
 }
 
@@ -419,12 +458,14 @@ bool export_intake_begin(struct import *im, const char *folder)
                                 .restores = cli_option(im->cli, "restore") || im->overwrite,
                                 .rejected = json_in(a, json_object()),
                                 .replacing = json_in(a, json_object()),
+                                .receipts = json_in(a, json_object()),
                                 .awaited = json_in(a, json_object()) };
     if (!im->intake->exported_ms)
         cli_say("note: exports of Pantera 0.7.0 have no date, so import them in order and before newer ones");
     arena_init(&scratch);
     unfinished_mark(im->intake, &scratch);
     files_verify_digests(im->intake, &scratch);
+    receipts_preload(im->intake);
     entries_judge(im->intake, &scratch);
     arena_release(&scratch);
     return true;
@@ -443,14 +484,15 @@ void export_intake_finish(struct export_intake *in)
     struct arena a;
 
     arena_init(&a);
-    json_object_foreach (in->awaited, item, awaited) {
+    struct receipt *list = arena_alloc(&a, json_object_size(in->awaited) * sizeof *list);
+    size_t count = 0;
+    json_object_foreach (in->awaited, item, awaited)
         if (json_flag_at(awaited, "arrived"))
-            receipt_keep(in, &a, json_get_text(awaited, "key"),
-                         (struct receipt){ json_get_text(awaited, "sha256"), in->exported_ms });
-        arena_reset(&a);
-    }
+            list[count++] = (struct receipt){ receipt_name(in, &a, json_get_text(awaited, "key")),
+                                              json_get_text(awaited, "sha256"), in->exported_ms };
+    receipts_keep(in, list, count);
     if (in->is_marked)
-        receipt_keep(in, &a, UNFINISHED_KEY, (struct receipt){ NO_CONTENT, 0 });
+        unfinished_set(in, &a, 0);
     if (in->receipt_error)
         cli_say_tamed(
             "warning: could not check or record the order of the exports (%s). An older or repeated "

@@ -8,12 +8,13 @@
 #include "src/cli/import/import.h"
 
 struct receipt {
+    const char *name;
     const char *sha256;  /* in hex; NULL: no export has delivered this name */
     int64_t exported_ms; /* of the newest export that did; 0: it has no date */
 };
 
-/* Both return NULL, or the error. Texts belong to the arena. */
-const char *receipt_read(struct import *im, struct arena *a, const char *name, struct receipt *ret);
-const char *receipt_write(struct import *im, struct arena *a, const char *name, struct receipt receipt);
+/* Both send several requests at a time, and return NULL or the first error. Texts belong to the arena. */
+const char *receipts_read(struct import *im, struct arena *a, struct receipt *list, size_t count);
+const char *receipts_write(struct import *im, struct arena *a, const struct receipt *list, size_t count);
 
 #endif
