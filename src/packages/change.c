@@ -160,7 +160,7 @@ struct upload *package_change_in_background(struct http_request *req, const stru
     struct upload *u = package_change(req, repo, done);
     struct publication *p = container_of(u, struct publication, upload);
 
-    p->is_background = true;
+    p->is_background = p->defers_suite = true;
     p->deletions = deletions;
     return u;
 }

@@ -302,8 +302,10 @@ static void restore_commit(struct restore *r)
                           .done = r->done };
     req->context = a;
     struct upload *u = package_change(req, repo, on_committed);
-    container_of(u, struct publication, upload)->restores_from = r->way->choice;
-    container_of(u, struct publication, upload)->restored_document_bytes = r->before.length;
+    struct publication *p = container_of(u, struct publication, upload);
+    p->restores_from = r->way->choice;
+    p->restored_document_bytes = r->before.length;
+    p->defers_suite = r->way->defers_suite;
     r->restoring =
         (struct package_restoring){ .edit = { r->model, r->package, releases_restore, restoring_concerns },
                                     .rules = type_rules(repo->type),

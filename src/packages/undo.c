@@ -6,7 +6,8 @@
  * A *step* is the work of one request. It looks at one *page* of the deletion's files, and its result says
  * where the next step begins. A *unit* is one version with its files, and a *batch* is the units of one
  * commit. An *obstacle* is the reason why a version cannot come back. undo_continue and on_restored form the
- * loop, and step_end answers.
+ * loop. The indexes of a whole repository, such as apt's, are written once for all versions of a step: in
+ * suite_await, before step_end answers.
  *
  * Versions come back in the reverse order of their deletion, so each kept index meets the state that it was
  * replaced by, and tags return to where they were. Images go from the top down instead, in three passes:
@@ -16,11 +17,14 @@
 #include <string.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/http/tether.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/packages/package_restore.h"
+#include "pantera/packages/removal.h"
+#include "pantera/packages/suite.h"
 #include "pantera/worker.h"
 
 enum { PAGE_FILES = 500, STEP_MS = 2000 };
@@ -58,6 +62,9 @@ struct undo { /* the request's memory */
 
     struct deleted_row *rows; /* the files that are being restored */
     unsigned row_count, row_at;
+
+    const char **unindexed; /* the restored packages that the repository's indexes may still lack */
+    unsigned unindexed_count;
 };
 
 /* --- one version --- */
@@ -214,6 +221,37 @@ static void step_end(struct undo *u)
     u->done(u->req, OK, NULL, &u->result);
 }
 
+struct suite_waiter { /* It can outlast the request. */
+    struct http_request *req;
+    struct undo *undo;
+};
+
+static void undo_continue(struct undo *u);
+
+static void on_suite_current(enum err e, const struct why *why, void *arg)
+{
+    struct suite_waiter *waiter = arg;
+    struct http_request *req = waiter->req;
+    struct undo *u = waiter->undo;
+
+    tether_free(waiter);
+    if (req && e != OK)
+        u->done(req, e, why, &u->result);
+    else if (req)
+        undo_continue(u);
+}
+
+/* The first wait has the indexes written for all packages, so the others end at once. */
+static void suite_await(struct undo *u, const struct repo *repo)
+{
+    const char *document = package_model(u->type)->path(&u->req->arena, u->unindexed[--u->unindexed_count]);
+    struct suite_waiter *waiter = tether_new(sizeof *waiter);
+
+    waiter->undo = u;
+    tether_tie(waiter, u->req, &waiter->req);
+    package_indexes_wait(u->req, repo, document, on_suite_current, waiter);
+}
+
 static registry_restored_cb on_restored;
 
 /* Without an index, thousands of files would be too many for one commit. */
@@ -227,6 +265,10 @@ static void rows_restore(struct undo *u, const struct repo *repo)
     if (!unit->package && count > ROWS_MAX)
         count = ROWS_MAX;
     u->row_at += count;
+    if (unit->package && u->way.defers_suite) {
+        u->unindexed = arena_grow(&u->req->arena, u->unindexed, u->unindexed_count, sizeof *u->unindexed);
+        u->unindexed[u->unindexed_count++] = unit->package;
+    }
     if (unit->package)
         package_restore_listed(u->req, repo, &u->way, unit->package, &unit->index, rows, count, on_restored);
     else
@@ -245,7 +287,10 @@ static void undo_continue(struct undo *u)
         if (u->batch_at == u->batch_count)
             batch_gather(u);
         if (u->batch_count == 0) {
-            step_end(u);
+            if (u->unindexed_count > 0)
+                suite_await(u, repo);
+            else
+                step_end(u);
             return;
         }
         rows_gather(u);
@@ -290,7 +335,8 @@ void deletion_undo(struct http_request *req, const struct repo *repo, const stru
         .way = { .restore = order->restore,
                  .choice.deletion_id = order->deletion_id,
                  .swaps = deletion_is_overwrite(worker_of(req)->reader, order->deletion_id),
-                 .is_dry_run = order->is_dry_run },
+                 .is_dry_run = order->is_dry_run,
+                 .defers_suite = suite_kind_of(repo) && !order->is_dry_run },
         .req = req,
         .reader = worker_of(req)->reader,
         .repo = repo_ref_of(repo),

@@ -21,8 +21,9 @@ struct restore_way {  /* of a format; must outlive the request */
     void (*import)(struct imported *m); /* NULL: the rows are enough */
     restore_fn *restore;                /* format.restore; NULL: one commit gives the files their rows back */
     struct deleted_choice choice;
-    bool swaps;      /* choice.deletion_id is an overwrite, so its files replace the present ones */
-    bool is_dry_run; /* only with choice.deletion_id: checks the files, and changes nothing */
+    bool swaps;        /* choice.deletion_id is an overwrite, so its files replace the present ones */
+    bool is_dry_run;   /* only with choice.deletion_id: checks the files, and changes nothing */
+    bool defers_suite; /* The caller waits for the indexes of the whole repository, after several restores. */
 };
 struct restored {
     const struct restore_way *way;

@@ -83,6 +83,7 @@ struct publication {
     struct batches batches;
     const json_t *deletions; /* of package_change_in_background; or NULL */
     bool is_background;      /* package_change_in_background */
+    bool defers_suite;       /* It skips INDEX, because its caller waits for that. */
     bool taking;             /* one of `expected` is taken */
     const char *queued;      /* the package whose entries in the indexes of the repository must change */
     const char *if_match;    /* of a DELETE, until its first commit; or NULL */

@@ -531,7 +531,7 @@ static void on_attempt_ended(enum err e, const struct why *why, void *arg)
     } else if ((e == ERR_PRECONDITION && ++p->tries < TRIES) || (!e && p->upload.again)) {
         p->deleted_count = p->deleted_before;
         publication_enter(p, COMPARE);
-    } else if (!e && p->queued && !p->is_background) {
+    } else if (!e && p->queued && !p->defers_suite) {
         publication_enter(p, INDEX);
     } else {
         publication_end(p, e == ERR_PRECONDITION ? ERR_CONFLICT : e, why);
