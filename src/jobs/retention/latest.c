@@ -7,33 +7,12 @@
 
 #include "pantera/base/budget.h"
 #include "pantera/base/json.h"
-#include "pantera/meta/artifacts/document_tail.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/policy/range.h"
 #include "pantera/registry/verdict.h"
 #include "src/jobs/retention/trial.h"
 
 /* --- names in the package's document --- */
-
-/* Reads the stored object of a document, and adds its tail. A missing document leaves `ret` empty. */
-static enum err document_read(struct judge *j, struct arena *a, const char *path, struct buf *ret,
-                              struct why *why)
-{
-    struct meta_reader *reader = j->job->worker.reader;
-    struct artifact_row row;
-    struct buf tail;
-
-    buf_init(&tail, TAIL_BYTES_MAX);
-    sql_snapshot_begin(reader);
-    bool exists = judge_file_get(j, a, path, &row);
-    document_tail_read(reader, j->rules->repo_id, path, &tail);
-    sql_snapshot_end(reader);
-    enum err e = exists ? judge_read(j, path, &row, ret, why) : OK;
-    if (exists && e == OK)
-        e = tail_verify_and_merge(j->format->name, ret, row.digests.sha256, &tail, why);
-    buf_free(&tail);
-    return e;
-}
 
 /* *ret is empty if the package has no document of its own. */
 static enum err releases_load(struct judge *j, struct arena *a, const char *package, struct releases *ret,
@@ -45,7 +24,7 @@ static enum err releases_load(struct judge *j, struct arena *a, const char *pack
     releases_init(ret, a);
     if (!path)
         return OK;
-    enum err e = document_read(j, a, path, &text, why);
+    enum err e = judge_document_read(j, a, package, &text, why);
     if (e == OK && text.length) {
         struct why cause = { "" };
         budget_begin_waiting(text.length);

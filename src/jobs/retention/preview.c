@@ -310,8 +310,10 @@ static void page_fill(struct preview *p)
                               json_string("because of cache.keep_vanished, a run deletes only the listed "
                                           "files that the upstream still has"));
     while (done < count && p->going.count < PAGE_GOING && p->kept.count < PAGE_KEPT &&
-           !atomic_load(&p->abandoned))
+           !atomic_load(&p->abandoned)) {
+        judge_expect(&judge, names + done + 1, count - done - 1);
         package_add(p, &judge, names[done++]);
+    }
     p->page.freed_bytes = freed_forecast(&p->freed);
     judge_release(&judge);
     if (done && (done < count || count == PAGE_PACKAGES))

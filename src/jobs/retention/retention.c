@@ -101,6 +101,16 @@ static void marks_sweep(struct run *r, const char *package)
     arena_release(&a);
 }
 
+static void packages_visit(struct run *r, const char *const *names, unsigned count,
+                           void (*each)(struct run *r, const char *package))
+{
+    for (unsigned i = 0; i < count && run_goes_on(r); i++) {
+        judge_expect(&r->judge, names + i + 1, count - i - 1);
+        each(r, names[i]);
+    }
+    judge_expect(&r->judge, NULL, 0);
+}
+
 void run_packages_each(struct run *r, bool marked, void (*each)(struct run *r, const char *package))
 {
     const char *names[PACKAGES_AT_ONCE], *after = "";
@@ -113,8 +123,7 @@ void run_packages_each(struct run *r, bool marked, void (*each)(struct run *r, c
         count = packages_list(r, &next, marked, after, names);
         arena_release(&page); /* `after` was there */
         page = next;
-        for (unsigned i = 0; i < count && run_goes_on(r); i++)
-            each(r, names[i]);
+        packages_visit(r, names, count, each);
         after = count ? names[count - 1] : after;
     }
     arena_release(&page);
@@ -127,8 +136,7 @@ static void apply_to_changed(struct run *r, int64_t since_ms)
 
     arena_init(&a);
     const char **names = retention_changed(r->job->worker.reader, &a, r->rules, since_ms, r->now_ms, &count);
-    for (unsigned i = 0; i < count && run_goes_on(r); i++)
-        apply_to(r, names[i]);
+    packages_visit(r, names, count, apply_to);
     arena_release(&a);
 }
 

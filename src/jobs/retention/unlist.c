@@ -19,6 +19,8 @@
  * documents that share one such write are changed at the same time, and their commits follow each other
  * closely. */
 enum { DOCUMENTS_PER_SUITE_WRITE = 50 };
+/* For the other formats. Each change waits for the bucket twice, but uploads queue behind its edit. */
+enum { DOCUMENTS_AT_ONCE = 8 };
 
 struct document_edit;
 typedef void call_start_fn(struct document_edit *document, const struct repo *repo);
@@ -327,7 +329,7 @@ static void group_change(struct run *r, struct document_edit *group, unsigned co
 void listed_versions_delete(struct run *r)
 {
     const struct document_edits all = documents_find(r);
-    unsigned group_size = r->judge.format->suite ? DOCUMENTS_PER_SUITE_WRITE : 1, done = 0;
+    unsigned group_size = r->judge.format->suite ? DOCUMENTS_PER_SUITE_WRITE : DOCUMENTS_AT_ONCE, done = 0;
 
     while (done < all.count && run_goes_on(r)) {
         unsigned count = all.count - done < group_size ? all.count - done : group_size;

@@ -71,7 +71,10 @@ struct judge { /* of one repository */
     const char *store_name;
     json_t *doomed; /* {package: {path: true}}: what would go if no other package needed it */
     struct link_index *links;
-    json_t *recent_links; /* see links.c */
+    json_t *recent_links;        /* see links.c */
+    const char *const *expected; /* see judge_expect */
+    unsigned expected_count;
+    json_t *documents; /* {object's key: content}, of those that were read last */
     struct folder_index *folders;
     json_t *arrivals; /* {version's key: serial of its newest file}, for the files since judge_init */
     int64_t arrivals_serial;
@@ -106,6 +109,13 @@ const char *judge_need(const struct judge *j, struct arena *a, const char *path)
 const char *judge_need_anywhere(const struct judge *j, struct arena *a, const char *path);
 /* True if this file of the judged repository goes, unless another package needs it. */
 bool judge_deletes(struct judge *j, const char *package, const char *path);
+
+/* --- documents.c --- */
+/* Says which packages will be evaluated after the next one. The list must last until the next call. */
+void judge_expect(struct judge *j, const char *const *packages, unsigned count);
+/* Reads a package's own document with its tail. A missing one leaves `ret` as it is. */
+enum err judge_document_read(struct judge *j, struct arena *a, const char *package, struct buf *ret,
+                             struct why *why);
 
 /* --- parts_use.c --- */
 /* Adds the downloads of their visible parts to the facts of the versions. Reads the parts only if that could

@@ -1,19 +1,23 @@
 # SPDX-License-Identifier: Apache-2.0
 """Jobs that need many files from a bucket or an upstream request several at a time."""
 import contextlib
+import itertools
 import json
 import threading
 from urllib.parse import quote
 
 import pytest
 
-from backups import put_storage
+from backups import put_storage, run_retention
+from command_line import admin_cli
+from drivers import Npm
 from npm_kit import tgz
 from oci import push_image
 from pantera import wait_until
 from slow_bucket import SlowBucket
 
-READS_AT_ONCE, QUESTIONS_AT_ONCE = 16, 8
+READS_AT_ONCE, CHANGES_AT_ONCE, QUESTIONS_AT_ONCE = 16, 8, 8
+NPM = Npm()
 PARENT = "<parent><groupId>org.example</groupId><artifactId>base</artifactId><version>1</version></parent>"
 
 
@@ -110,6 +114,48 @@ def test_retention_reads_the_manifests_of_an_image_together(make_node, bucket):
         push_image(admin, "libs/app", f"build-{n}", b"layer %d" % n)
     bucket.gate = Crowd(READS_AT_ONCE)
     preview(admin)
+    assert bucket.gate.has_gathered
+
+
+def npm_packages(admin, count):
+    names = [f"lib{n:02}" for n in range(count)]
+    for name, version in itertools.product(names, ("1.0.0", "1.1.0", "1.2.0")):
+        assert NPM.publish(admin, "libs", name, version).status == 201
+    return names
+
+
+def test_retention_reads_the_documents_of_several_packages_together(make_node, bucket):
+    admin = admin_with(make_node, bucket, "npm")
+    names = npm_packages(admin, 20)
+    for tagged in names[::3]:
+        admin.put(f"/libs/-/package/{tagged}/dist-tags/old", b'"1.0.0"')
+    bucket.gate = Crowd(READS_AT_ONCE)
+    assert [row["package"] for row in preview(admin)["kept"] if "'old'" in row["reason"]] == names[::3]
+    assert bucket.gate.has_gathered
+
+
+def test_retention_changes_several_documents_together(make_node, bucket):
+    admin = admin_with(make_node, bucket, "npm")
+    names = npm_packages(admin, 10)
+    bucket.gate, bucket.gated_methods = Crowd(CHANGES_AT_ONCE), ["PUT"]
+    admin.must("PATCH", "/repositories/libs", {"repo": {"retention": [{"keep_versions": 1}]}})
+    run_retention(admin, [admin.node])
+    assert [NPM.versions(admin, "libs", name) for name in names] == [{"1.2.0"}] * len(names)
+    assert bucket.gate.has_gathered
+
+
+def test_an_export_downloads_several_files_together(make_node, bucket, tmp_path):
+    admin = admin_with(make_node, bucket, "file")
+    files = {f"file-{n}": b"%d" % n for n in range(20)}
+    for name, content in files.items():
+        admin.put(f"/libs/{name}", content)
+    (out := tmp_path / "out").mkdir()
+    (out / ".pantera-export-7").write_text("an interrupted export has left this")
+    (out / "file-3").write_bytes(files["file-3"])
+    bucket.gate, bucket.gated_methods = Crowd(QUESTIONS_AT_ONCE), ["GET"]
+    summary = admin_cli(admin.node).json("export", "libs", str(out))
+    assert (summary["written"], summary["present"]) == (19, 1)
+    assert {path.name: path.read_bytes() for path in out.iterdir() if path.suffix != ".json"} == files
     assert bucket.gate.has_gathered
 
 
