@@ -60,8 +60,10 @@ bool content_history_trim(struct txn *t, int64_t before_ms)
     "SELECT repo_id, path, name, version, 0, purged_ms, purged_ms, true FROM purged_file f "                 \
     "WHERE sha256 = ?1 AND NOT is_part AND " IS_UNRECORDED
 
+/* The last resort reads all downloaded versions, and is needed only long after a repository's deletion. */
 #define REPOSITORY_TYPE                                                                                      \
-    "ifnull((SELECT type FROM repository WHERE id = f.repo_id), (SELECT family || "                          \
+    "coalesce((SELECT type FROM repository WHERE id = f.repo_id), "                                          \
+    "(SELECT type FROM deletion WHERE repo_id = f.repo_id ORDER BY id DESC LIMIT 1), (SELECT family || "     \
     "iif(proxied, '-proxy', '') FROM downloaded_version WHERE repo_id = f.repo_id LIMIT 1))"
 #define PREDECESSOR                                                                                          \
     "(SELECT e.until_ms " FORMER_AT_PATH "AND e.sha256 <> ?1 AND e.until_ms <= f.written_ms "                \

@@ -302,10 +302,16 @@ void blocks_of_binaries(struct meta_reader *r, int64_t repo_id, const char *type
 
     arena_init(&a);
     const char *kind = block_source_kind(&a, type);
-    if (kind)
-        blocks_of(
-            r, kind, NULL, on_source_part,
-            &(struct binary_search){ &a, r, repo_id, type_family(&a, type), key, .each = each, .arg = arg });
+    struct binary_search s = { &a, r, repo_id, type_family(&a, type), key, .each = each, .arg = arg };
+    if (kind && *key) {
+        struct sql *q = sql_query(
+            r, "SELECT DISTINCT source FROM source_package WHERE repo_id = ? AND key = ?", repo_id, key);
+        while (sql_row(q))
+            blocks_of(r, kind, sql_str(q, 0, NULL), on_source_part, &s);
+        sql_end(q);
+    } else if (kind) {
+        blocks_of(r, kind, NULL, on_source_part, &s);
+    }
     arena_release(&a);
 }
 

@@ -11,7 +11,7 @@
 
 struct content_stay {
     int64_t repo_id;
-    const char *type; /* of the repository; NULL: it is gone, and nobody has downloaded from it */
+    const char *type; /* of the repository; NULL: it is long gone, and nobody has downloaded from it */
     const char *path;
     const char *name, *version; /* can be NULL */
     int64_t from_ms, until_ms;  /* The path had the content at most in this period. INT64_MAX: until now. */
