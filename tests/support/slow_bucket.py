@@ -29,7 +29,7 @@ class BucketHandler(http.server.BaseHTTPRequestHandler):
     def answer(self, status, body=b"", headers=None):
         if self.target()[0].startswith("blobs/"):
             self.server.calls.append((self.command, self.target()[0], "Range" in self.headers))
-            if self.command in self.server.gated_methods:
+            if self.server.is_gated(self.command, self.target()[0]):
                 self.server.gate.wait()
         self.send_response_only(status)
         for name, value in {"Content-Length": len(body), **(headers or {})}.items():
@@ -105,7 +105,7 @@ class SlowBucket(Server):
             self.socket = tls.wrap_socket(self.socket, server_side=True)
         self.objects, self.parts, self.reads = {}, {}, []
         self.calls = []  # (method, key, has a range) of each request for a stored file
-        self.gate, self.gated_methods = threading.Event(), ["GET", "HEAD", "PUT", "POST", "DELETE"]
+        self.gate, self.is_gated = threading.Event(), lambda _method, _key: True
         self.gate.set()
         self.upload_id, self.etag_start = "1", ""
         threading.Thread(target=self.serve_forever, args=(0.1,), daemon=True).start()

@@ -1,18 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the document of a package, which has its tags (verdict.h). Packages are evaluated one at a time, so
- * each read takes along the documents of the packages that follow: the wait for the bucket is the same. */
+/* Reads the document of a package, which has its tags (verdict.h). Each read takes along the documents
+ * that forecast.c predicts. */
+#include <string.h>
+
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/meta/artifacts/document_tail.h"
 #include "src/jobs/retention/reads.h"
 
 #define READ_AHEAD_BYTES_MAX MIB(1) /* of one document */
-
-void judge_expect(struct judge *j, const char *const *packages, unsigned count)
-{
-    j->expected = packages;
-    j->expected_count = count;
-}
 
 /* A failure is ignored, because the document is read again if it is really needed. */
 static enum err on_read(void *judge, const struct stored_read *file, enum err e, const struct buf *content,
@@ -25,9 +21,8 @@ static enum err on_read(void *judge, const struct stored_read *file, enum err e,
     return OK;
 }
 
-static void read_start(struct judge *j, struct arena *a, struct reads *all, const char *package)
+static void read_start(struct judge *j, struct arena *a, struct reads *all, const char *path)
 {
-    const char *path = j->model->path(a, package);
     struct artifact_row row;
     struct why ignored;
 
@@ -39,27 +34,31 @@ static void read_start(struct judge *j, struct arena *a, struct reads *all, cons
 }
 
 /* Replaces the judge's `documents`. */
-static void read_ahead(struct judge *j, struct arena *a, const char *package)
+static void read_ahead(struct judge *j, struct arena *a, const char *path)
 {
-    struct reads *all = reads_begin(j, a, on_read, j);
+    const char *paths[TRANSFERS] = { path }, *next;
+    unsigned count = 1;
     struct why ignored;
 
+    while (count < TRANSFERS && (next = judge_predict(j, a)))
+        if (strcmp(next, path) != 0)
+            paths[count++] = next;
     json_object_clear(j->documents);
-    read_start(j, a, all, package);
-    for (unsigned i = 0; i < j->expected_count && i + 1 < TRANSFERS; i++)
-        read_start(j, a, all, j->expected[i]);
+    struct reads *all = reads_begin(j, a, on_read, j);
+    for (unsigned i = 0; i < count; i++)
+        read_start(j, a, all, paths[i]);
     (void)!reads_end(all, &ignored);
 }
 
 /* An object never changes, so a copy that was read ahead is as good as a new one. */
-static enum err object_read(struct judge *j, struct arena *a, const char *package,
+static enum err object_read(struct judge *j, struct arena *a, const char *path,
                             const struct artifact_row *row, struct buf *ret, struct why *why)
 {
     if (row->size <= (int64_t)READ_AHEAD_BYTES_MAX && !json_object_get(j->documents, row->key))
-        read_ahead(j, a, package);
+        read_ahead(j, a, path);
     const json_t *content = json_object_get(j->documents, row->key);
     if (!content)
-        return judge_read(j, j->model->path(a, package), row, ret, why);
+        return judge_read(j, path, row, ret, why);
     buf_init(ret, json_string_length(content) + 1);
     return buf_add(ret, json_string_value(content), json_string_length(content));
 }
@@ -77,7 +76,7 @@ enum err judge_document_read(struct judge *j, struct arena *a, const char *packa
     bool exists = judge_file_get(j, a, path, &row);
     document_tail_read(reader, j->rules->repo_id, path, &tail);
     sql_snapshot_end(reader);
-    enum err e = exists ? object_read(j, a, package, &row, ret, why) : OK;
+    enum err e = exists ? object_read(j, a, path, &row, ret, why) : OK;
     if (exists && e == OK)
         e = tail_verify_and_merge(j->format->name, ret, row.digests.sha256, &tail, why);
     buf_free(&tail);

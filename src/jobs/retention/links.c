@@ -168,24 +168,23 @@ static enum err batch_read(struct batch *b, struct why *why)
     return last == OK ? e : last;
 }
 
-/* Returns false when the batch has as many files as can be read at once. */
-static bool read_ahead_add(const char *path, void *batch)
+/* Adds the files that are likely to be needed next, until the batch has as many as can be read at once. */
+static void batch_fill_ahead(struct batch *b)
 {
-    struct batch *b = batch;
     struct artifact_row row;
+    const char *path;
 
-    if (!text_has_suffix(path, b->judge->model->linking) || strcmp(path, b->files[0].read.path) == 0 ||
-        !judge_file_get(b->judge, b->arena, path, &row))
-        return true;
-    struct linking_file file = linking_file_of(b->judge, b->arena, arena_strdup(b->arena, path), &row);
-    file.is_optional = true;
-    if (!file.links)
-        b->files[b->count++] = file;
-    return b->count < TRANSFERS;
+    while (b->count < TRANSFERS && (path = judge_predict(b->judge, b->arena))) {
+        if (strcmp(path, b->files[0].read.path) == 0 || !judge_file_get(b->judge, b->arena, path, &row))
+            continue;
+        struct linking_file file = linking_file_of(b->judge, b->arena, path, &row);
+        file.is_optional = true;
+        if (!file.links)
+            b->files[b->count++] = file;
+    }
 }
 
-/* Gets the links of a file of the judged repository, in the arena. Versions are judged one at a time, so a
- * read takes along the files that are likely to be next. */
+/* Gets the links of a file of the judged repository, in the arena. */
 static enum err links_of(struct judge *j, struct arena *a, const char *path, const struct artifact_row *row,
                          json_t **ret, struct why *why)
 {
@@ -198,7 +197,7 @@ static enum err links_of(struct judge *j, struct arena *a, const char *path, con
     arena_init(&scratch);
     struct batch *b = batch_new(j, &scratch);
     b->files[b->count++] = file;
-    retention_files_following(j->job->worker.reader, j->rules->repo_id, row->name, path, read_ahead_add, b);
+    batch_fill_ahead(b);
     enum err e = batch_read(b, why);
     *ret = json_in(a, json_incref(b->files[0].links));
     arena_release(&scratch);

@@ -311,7 +311,7 @@ static void page_fill(struct preview *p)
                                           "files that the upstream still has"));
     while (done < count && p->going.count < PAGE_GOING && p->kept.count < PAGE_KEPT &&
            !atomic_load(&p->abandoned)) {
-        judge_expect(&judge, names + done + 1, count - done - 1);
+        judge_expect(&judge, names + done, count - done);
         package_add(p, &judge, names[done++]);
     }
     p->page.freed_bytes = freed_forecast(&p->freed);

@@ -105,7 +105,7 @@ static void packages_visit(struct run *r, const char *const *names, unsigned cou
                            void (*each)(struct run *r, const char *package))
 {
     for (unsigned i = 0; i < count && run_goes_on(r); i++) {
-        judge_expect(&r->judge, names + i + 1, count - i - 1);
+        judge_expect(&r->judge, names + i, count - i);
         each(r, names[i]);
     }
     judge_expect(&r->judge, NULL, 0);

@@ -10,7 +10,8 @@ struct trial {
     struct arena *arena;
     const char *package;
     int64_t serial;
-    bool alone; /* other packages are not asked */
+    bool alone;         /* other packages are not asked */
+    bool reads_nothing; /* For a forecast: it skips the steps that need a stored file or the policy. */
     struct verdicts all;
     struct releases releases;     /* read only if a rule fits a version */
     struct stored_policy *policy; /* opened on first use */
@@ -20,6 +21,7 @@ struct trial {
 };
 
 /* --- verdict.c --- */
+void trial_evaluate(struct trial *t);
 /* Keeps a version that a rule would delete. Does nothing if `reason` is NULL. */
 void trial_spare(struct trial *t, struct verdict *v, const char *reason);
 void trial_spare_in_doubt(struct trial *t, struct verdict *v); /* because a file cannot be read */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decides which versions of a package retention deletes (verdict.h). The rules select by age, use and
- * count, so this file also spares the selected versions that clients still need. trial_run has the steps:
+ * count, so this file also spares the selected versions that clients still need. trial_evaluate has the steps:
  *
  *   1. Group the package's files into versions (grouping.c), and count the newer ones of each (ranks.c).
  *   2. Apply the rules, which set `goes` on the versions to delete.
@@ -161,7 +161,7 @@ static void builds_evaluate(struct trial *t, unsigned version)
 
 /* --- entrances --- */
 
-static void trial_run(struct trial *t)
+void trial_evaluate(struct trial *t)
 {
     json_t *taken = json_in(t->arena, json_object());
 
@@ -177,9 +177,11 @@ static void trial_run(struct trial *t)
         trial_spare_usable_folder(t, &t->all.list[i]);
         spare_by_role(t, &t->all.list[i], taken);
     }
-    trial_spare_named(t);
-    spare_by_parts(t);
-    trial_spare_latest(t);
+    if (!t->reads_nothing) {
+        trial_spare_named(t);
+        spare_by_parts(t);
+        trial_spare_latest(t);
+    }
     for (unsigned i = 0; i < versions; i++) {
         spare_companion(t, &t->all.list[i]);
         spare_needed(t, &t->all.list[i]);
@@ -194,7 +196,7 @@ enum err verdicts_of(struct judge *j, struct arena *a, const char *package, stru
 {
     struct trial t = { .judge = j, .arena = a, .package = package };
 
-    trial_run(&t);
+    trial_evaluate(&t);
     *ret = t.all;
     return t.err ? fail(why, t.err, "%s", why_text(&t.why, t.err)) : OK;
 }
@@ -210,7 +212,7 @@ bool judge_deletes(struct judge *j, const char *package, const char *path)
     json_object_set_new_nocheck(j->doomed, package, doomed = json_object());
     arena_init(&a);
     struct trial t = { .judge = j, .arena = &a, .package = package, .alone = true };
-    trial_run(&t);
+    trial_evaluate(&t);
     for (unsigned i = 0; i < t.all.count; i++)
         for (unsigned k = 0; t.all.list[i].goes && k < t.all.list[i].file_count; k++)
             json_object_set_new_nocheck(doomed, t.all.list[i].files[k]->path, json_true());

@@ -71,9 +71,13 @@ struct judge { /* of one repository */
     const char *store_name;
     json_t *doomed; /* {package: {path: true}}: what would go if no other package needed it */
     struct link_index *links;
-    json_t *recent_links;        /* see links.c */
-    const char *const *expected; /* see judge_expect */
-    unsigned expected_count;
+    json_t *recent_links; /* see links.c */
+    struct forecast {
+        const char *const *packages; /* those that have no prediction yet */
+        unsigned count;
+        json_t *paths; /* of the last package that has one */
+        size_t taken;
+    } forecast;
     json_t *documents; /* {object's key: content}, of those that were read last */
     struct folder_index *folders;
     json_t *arrivals; /* {version's key: serial of its newest file}, for the files since judge_init */
@@ -110,9 +114,13 @@ const char *judge_need_anywhere(const struct judge *j, struct arena *a, const ch
 /* True if this file of the judged repository goes, unless another package needs it. */
 bool judge_deletes(struct judge *j, const char *package, const char *path);
 
-/* --- documents.c --- */
-/* Says which packages will be evaluated after the next one. The list must last until the next call. */
+/* --- forecast.c --- */
+/* Call it before each package of a list, with the rest of that list, and with NULL after its end. */
 void judge_expect(struct judge *j, const char *const *packages, unsigned count);
+/* The path of the next POM or package document that will probably be read. NULL: the list has no more. */
+const char *judge_predict(struct judge *j, struct arena *a);
+
+/* --- documents.c --- */
 /* Reads a package's own document with its tail. A missing one leaves `ret` as it is. */
 enum err judge_document_read(struct judge *j, struct arena *a, const char *package, struct buf *ret,
                              struct why *why);

@@ -216,19 +216,3 @@ bool retention_next(struct meta_reader *r, struct arena *a, int64_t repo_id, con
     *at = next;
     return found;
 }
-
-void retention_files_following(struct meta_reader *r, int64_t repo_id, const char *package, const char *path,
-                               bool (*each)(const char *path, void *arg), void *arg)
-{
-    struct sql *q = sql_query(r,
-                              "SELECT path FROM artifact " BY_NAME "WHERE repo_id = ?1 AND doc IS NOT NULL "
-                              "AND name = ?2 AND created_ms <= "
-                              "(SELECT created_ms FROM artifact WHERE repo_id = ?1 AND path = ?3) "
-                              "UNION ALL SELECT path FROM artifact " BY_NAME
-                              "WHERE repo_id = ?1 AND doc IS NOT NULL AND name > ?2 LIMIT 1000",
-                              repo_id, package, path);
-
-    for (bool wants_more = true; wants_more && sql_row(q);)
-        wants_more = each(sql_str(q, 0, NULL), arg);
-    sql_end(q);
-}

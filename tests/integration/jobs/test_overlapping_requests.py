@@ -93,19 +93,25 @@ def test_retention_reads_the_possible_children_of_a_parent_together(make_node, b
     assert bucket.gate.has_gathered
 
 
-def test_reading_ahead_saves_later_reads_and_may_fail(make_node, bucket):
-    def lose(path):
-        (key,) = [key for key, content in bucket.objects.copy().items() if path.encode() in content]
-        del bucket.objects[key]
-
+def test_retention_reads_ahead_only_the_poms_of_versions_that_go(make_node, bucket):
     admin = admin_with(make_node, bucket, "maven")
-    old, _, ahead = put_pom(admin, "app", "1"), put_pom(admin, "app", "2"), put_pom(admin, "lib", "1")
-    lose(put_pom(admin, "tool", "1"))
-    assert doomed_poms(admin) == {old}
-    lose(ahead)
-    for artifact in "lib", "tool":
+    old = [put_pom(admin, f"lib{n:02}", "1") for n in range(0, 3 * READS_AT_ONCE, 3)]
+    for n in range(3 * READS_AT_ONCE):
+        put_pom(admin, f"lib{n:02}", "2")
+    keys = {key for key, content in bucket.objects.copy().items() if any(p.encode() in content for p in old)}
+    bucket.gate, bucket.is_gated = Crowd(READS_AT_ONCE), lambda _, key: key in keys
+    assert doomed_poms(admin) == set(old)
+    assert bucket.gate.has_gathered
+
+
+def test_a_pom_that_cannot_be_read_ahead_keeps_only_its_own_version(make_node, bucket):
+    admin = admin_with(make_node, bucket, "maven")
+    first, lost, last = (put_pom(admin, artifact, "1") for artifact in ("app", "lib", "tool"))
+    for artifact in "app", "lib", "tool":
         put_pom(admin, artifact, "2")
-    assert doomed_poms(admin) == {old, ahead}
+    (key,) = [key for key, content in bucket.objects.copy().items() if lost.encode() in content]
+    del bucket.objects[key]
+    assert doomed_poms(admin) == {first, last}
 
 
 def test_retention_reads_the_manifests_of_an_image_together(make_node, bucket):
@@ -137,7 +143,7 @@ def test_retention_reads_the_documents_of_several_packages_together(make_node, b
 def test_retention_changes_several_documents_together(make_node, bucket):
     admin = admin_with(make_node, bucket, "npm")
     names = npm_packages(admin, 10)
-    bucket.gate, bucket.gated_methods = Crowd(CHANGES_AT_ONCE), ["PUT"]
+    bucket.gate, bucket.is_gated = Crowd(CHANGES_AT_ONCE), lambda method, _: method == "PUT"
     admin.must("PATCH", "/repositories/libs", {"repo": {"retention": [{"keep_versions": 1}]}})
     run_retention(admin, [admin.node])
     assert [NPM.versions(admin, "libs", name) for name in names] == [{"1.2.0"}] * len(names)
@@ -152,7 +158,7 @@ def test_an_export_downloads_several_files_together(make_node, bucket, tmp_path)
     (out := tmp_path / "out").mkdir()
     (out / ".pantera-export-7").write_text("an interrupted export has left this")
     (out / "file-3").write_bytes(files["file-3"])
-    bucket.gate, bucket.gated_methods = Crowd(QUESTIONS_AT_ONCE), ["GET"]
+    bucket.gate, bucket.is_gated = Crowd(QUESTIONS_AT_ONCE), lambda method, _: method == "GET"
     summary = admin_cli(admin.node).json("export", "libs", str(out))
     assert (summary["written"], summary["present"]) == (19, 1)
     assert {path.name: path.read_bytes() for path in out.iterdir() if path.suffix != ".json"} == files

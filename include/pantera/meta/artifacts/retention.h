@@ -166,10 +166,6 @@ struct retention_cursor {
 /* Moves the cursor to the next file whose path ends in `suffix`. False: there is no such file. */
 bool retention_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *suffix,
                     struct retention_cursor *at);
-/* Visits a limited number of the files that retention evaluates next: those of `package` that are not newer
- * than `path`, then those of the following packages. Stops when `each` returns false. */
-void retention_files_following(struct meta_reader *r, int64_t repo_id, const char *package, const char *path,
-                               bool (*each)(const char *path, void *arg), void *arg);
 bool retention_rule_matches(const struct retention_rule *rule, const struct retention_facts *f);
 bool retention_is_excepted(const struct retention_rule *rule, const struct retention_facts *f);
 bool retention_excepts_digest(const struct retention *t, const unsigned char sha256[32]); /* in any rule */
