@@ -30,7 +30,7 @@ from writes import direct_cluster
 # S3 rejects requests from a clock that is 15 minutes off. So the night is short, and so is the grace period.
 GRACE_MINUTES = 1
 NIGHT_MINUTES = INDEX_TTL_MINUTES + GRACE_MINUTES + 1
-SETTLE_MAX_SECONDS = 10
+SETTLED_SECONDS, SETTLE_TRIES = 2.2, 5  # Other nodes load new files after a quiet second.
 NGINX = """
 worker_processes auto;
 daemon off;
@@ -159,9 +159,9 @@ class Pantera(Server):
 
     def settle(self):
         """Waits for background work, so that its requests are counted and it slows no other server down."""
-        for _ in range(SETTLE_MAX_SECONDS):
+        for _ in range(SETTLE_TRIES):
             before = self.bucket_requests.total() + self.upstream.count()
-            time.sleep(1)
+            time.sleep(SETTLED_SECONDS)
             if self.bucket_requests.total() + self.upstream.count() == before:
                 return
 

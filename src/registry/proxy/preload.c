@@ -19,6 +19,9 @@ enum {
     /* A build is a burst. A steady flood of new files would only take the CPU away from clients. */
     BURST_PATHS = 1000,
     STEADY_PATHS_PER_SECOND = 15,
+    /* A fast build is short and needs the processor, so loading waits for its end, but not for longer. */
+    FAST_BUILD_PATHS_PER_SECOND = 10,
+    FAST_BUILD_SECONDS = 4,
     BYTES_PER_SECOND = 16 << 20,
     FILE_BYTES_MAX = 1 << 20, /* Beyond that, the transfer takes about as long as the round trip. */
     INDEX_BYTES_MAX = 16 << 20,
@@ -35,6 +38,8 @@ struct preload_slot {
 struct preloader {
     struct registry *registry;
     int64_t started_ms;
+    uint64_t fetches_seen;
+    unsigned busy_seconds; /* in a row, with the pace of a fast build */
     int burst_left;
     int paths_left;     /* in this second */
     int64_t bytes_left; /* A large index overdraws it, and the next second pays for that. */
@@ -130,13 +135,23 @@ struct preloader *preloader_new(struct registry *r)
     return p;
 }
 
+static bool is_during_fast_build(struct preloader *p)
+{
+    uint64_t fetches = recent_fetches_total();
+    bool is_busy = fetches - p->fetches_seen >= FAST_BUILD_PATHS_PER_SECOND;
+
+    p->fetches_seen = fetches;
+    p->busy_seconds = is_busy ? p->busy_seconds + 1 : 0;
+    return is_busy && p->busy_seconds <= FAST_BUILD_SECONDS;
+}
+
 void preloader_step(struct preloader *p)
 {
     struct cluster *cluster = p->registry->worker->cluster;
 
     recent_fetches_watch(!cluster_alone(cluster) && cluster_disk(cluster) == DISK_OK);
     p->burst_left = MIN(p->burst_left + STEADY_PATHS_PER_SECOND, BURST_PATHS);
-    p->paths_left = MIN(p->burst_left, PATHS_PER_SECOND);
+    p->paths_left = is_during_fast_build(p) ? 0 : MIN(p->burst_left, PATHS_PER_SECOND);
     p->bytes_left = BYTES_PER_SECOND + (p->bytes_left < 0 ? p->bytes_left : 0);
     for (unsigned i = 0; i < LOADS_AT_ONCE; i++)
         slot_refill(&p->slots[i]);

@@ -19,6 +19,7 @@ struct recent_fetch {
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct recent_fetch ring[RECENT_FETCHES_MAX];
 static unsigned oldest, count, committed_count;
+static uint64_t total;
 static bool has_watcher;
 
 static void oldest_drop(void)
@@ -47,6 +48,7 @@ void recent_fetch_note(int64_t repo_id, const char *path)
         oldest_drop();
     if (copy)
         ring[(oldest + count++) % RECENT_FETCHES_MAX] = (struct recent_fetch){ repo_id, copy };
+    total += copy != NULL;
     pthread_mutex_unlock(&lock);
 }
 
@@ -55,6 +57,14 @@ void recent_fetches_commit(void)
     pthread_mutex_lock(&lock);
     committed_count = count;
     pthread_mutex_unlock(&lock);
+}
+
+uint64_t recent_fetches_total(void)
+{
+    pthread_mutex_lock(&lock);
+    uint64_t now = total;
+    pthread_mutex_unlock(&lock);
+    return now;
 }
 
 const char *recent_fetch_take(struct arena *a, int64_t *ret_repo_id)
