@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writes the files of an export, and lists them. A file gets its name only when it has the right digest, and a
- * second run keeps the files that are right.
+/* Writes the files of an export, and lists them. A file gets its name only when it has the right digest,
+ * and a second run keeps the files that are right.
  *
  *   export_since_read     reads the list of --since, and marks its entries as "earlier" (export_list.h)
  *   export_folder_claim   reads the list that an earlier run left in this folder, as `previous`

@@ -60,7 +60,7 @@ static struct question writing_of(const struct import *im, struct arena *a, cons
 
     random_uuid(key);
     const char *const headers[] = {
-        "X-Pantera-Repo-Type: " IMPORT_RECEIPT_TYPE,
+        arena_printf(a, "X-Pantera-Repo-Type: %s", IMPORT_RECEIPT_TYPE),
         "X-Pantera-Metadata-Only: true",
         arena_printf(a, "X-Pantera-Idempotency-Key: %s", key),
         arena_printf(a, "X-Pantera-Checksum-Sha256: %s", receipt->sha256),

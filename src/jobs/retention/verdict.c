@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decides which versions of a package retention deletes (verdict.h). The rules select by age, use and
- * count, so this file also spares the selected versions that clients still need. trial_evaluate has the steps:
+ * count, so this file also spares the selected versions that clients still need. The steps of
+ * trial_evaluate:
  *
  *   1. Group the package's files into versions (grouping.c), and count the newer ones of each (ranks.c).
  *   2. Apply the rules, which set `goes` on the versions to delete.
