@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """rattler, the solver of pixi, solves with an empty cache through a proxy with a cooldown, and through one
 without. The channel has shards and a repodata.json.zst, as conda-forge does."""
+
 import contextlib
 import hashlib
 import json
@@ -39,11 +40,21 @@ def records_of(number):
     for minor in range(VERSIONS + (number % RECENT_SHARE == 0)):
         file = f"p{number}-1.{minor}-0.conda"
         records[file] = {
-            "name": f"p{number}", "version": f"1.{minor}", "build": "0", "build_number": 0, "subdir": "noarch",
-            "depends": [f"p{child} >=1.{minor // 2}" for child in (2 * number + 1, 2 * number + 2)
-                        if child < NEEDED or NEEDED <= number < PACKAGES // 2 - 1],
-            "license": "BSD-3-Clause", "size": 1000 + minor, "sha256": hashlib.sha256(file.encode()).hexdigest(),
-            "timestamp": 1000 * int(time.time() - (VERSIONS - minor) * 30 * 86400)}
+            "name": f"p{number}",
+            "version": f"1.{minor}",
+            "build": "0",
+            "build_number": 0,
+            "subdir": "noarch",
+            "depends": [
+                f"p{child} >=1.{minor // 2}"
+                for child in (2 * number + 1, 2 * number + 2)
+                if child < NEEDED or NEEDED <= number < PACKAGES // 2 - 1
+            ],
+            "license": "BSD-3-Clause",
+            "size": 1000 + minor,
+            "sha256": hashlib.sha256(file.encode()).hexdigest(),
+            "timestamp": 1000 * int(time.time() - (VERSIONS - minor) * 30 * 86400),
+        }
     return records
 
 
@@ -52,11 +63,17 @@ def channel_publish(up):
     for number in range(PACKAGES):
         records = records_of(number)
         everything |= records
-        binary = {file: record | {"sha256": bytes.fromhex(record["sha256"])} for file, record in records.items()}
+        binary = {
+            file: record | {"sha256": bytes.fromhex(record["sha256"])} for file, record in records.items()
+        }
         shard = zstd.compress(msgpack({"packages": {}, "packages.conda": binary, "removed": []}))
         shards[f"p{number}"] = hashlib.sha256(shard).digest()
         up.files[f"noarch/shards/{shards[f'p{number}'].hex()}.msgpack.zst"] = shard
-    listing = {"version": 1, "info": info | {"base_url": "./", "shards_base_url": "./shards/"}, "shards": shards}
+    listing = {
+        "version": 1,
+        "info": info | {"base_url": "./", "shards_base_url": "./shards/"},
+        "shards": shards,
+    }
     up.files["noarch/repodata_shards.msgpack.zst"] = zstd.compress(msgpack(listing))
     index = {"info": info, "packages": {}, "packages.conda": everything, "repodata_version": 1}
     up.files["noarch/repodata.json.zst"] = zstd.compress(json.dumps(index).encode())
@@ -66,10 +83,16 @@ def solve_through(node, repo, newest):
     folder = tempfile.mkdtemp(dir=DIR)
     with open(f"{folder}/auth.json", "w", encoding="ascii") as f:
         json.dump({"127.0.0.1": {"BasicHTTP": {"username": USER, "password": PASSWORD}}}, f)
-    command = [f"{script('python-clients', 'conda')}/python", "-c", SOLVE,
-               f"http://127.0.0.1:{node.port}/{repo}", folder]
-    seconds, *solution = subprocess.check_output(command, env=os.environ | {"RATTLER_AUTH_FILE": f.name},
-                                                 text=True).split()
+    command = [
+        f"{script('python-clients', 'conda')}/python",
+        "-c",
+        SOLVE,
+        f"http://127.0.0.1:{node.port}/{repo}",
+        folder,
+    ]
+    seconds, *solution = subprocess.check_output(
+        command, env=os.environ | {"RATTLER_AUTH_FILE": f.name}, text=True
+    ).split()
     assert solution == [str(NEEDED), newest], solution
     return {"per_s": 1 / float(seconds), "p50_ms": 1000 * float(seconds)}
 
@@ -90,5 +113,7 @@ def solve():
         def plain():
             return solve_through(node, "plain", f"1.{VERSIONS}")
 
-        return {"conda_first_solve": {"pantera": held(), "no cooldown": plain()},
-                "conda_solve": beside("no cooldown", held, plain)}
+        return {
+            "conda_first_solve": {"pantera": held(), "no cooldown": plain()},
+            "conda_solve": beside("no cooldown", held, plain),
+        }

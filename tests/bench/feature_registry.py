@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """A node with a hosted repository, a proxy of it and a group of both, which can grow in one direction."""
+
 import itertools
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 from command_line import admin_cli
 from growth import PAKX_PUBLISHES, cpu_seconds
-from pantera import Node
 from places import Place
 
 PUBLISHERS = 8
@@ -16,22 +16,28 @@ IDLE_SECONDS, IDLE_SHARE = 0.1, 0.1  # A node is idle if it has used at most thi
 class Registry:
     """All tasks are about `package`, or about the whole repository `hosted`."""
 
-    def __init__(self, folder, kind):
-        self.node, self.kind, self.package = Node(folder).start(), kind, kind.packages[0]
-        place = Place([self.node], folder)
+    def __init__(self, node, kind):
+        self.node, self.kind, self.package = node, kind, kind.packages[0]
+        place = Place([node], node.dir)
         self.admin, self.cli = self.node.admin(timeout=600), admin_cli(self.node)
-        self.admin.folder = folder
+        self.admin.folder = node.dir
+        # `affected` would list everything that a publisher has published after a download.
+        self.reader = self.new_account("builds", "reader")
         self.hosted = place.repository(kind)
         self.proxy = place.proxy(kind, self.hosted)
         self.group = place.group(kind, self.hosted, self.proxy)
         self.counts = {"packages": 0, "versions": 0, "repositories": 0}
         self.size, self.numbers, self.publishes = 0, itertools.count(1), itertools.count()
         self.publishers = {}
-        self.admin.must("POST", "/blocks", kind.blocked(self.package, "9.0.0") | {"reason": "a policy costs time"})
+        self.admin.must(
+            "POST", "/blocks", kind.blocked(self.package, "9.0.0") | {"reason": "a policy costs time"}
+        )
         self.publish(self.hosted, self.package, "1.0.0")
 
-    def close(self):
-        self.node.stop()
+    def new_account(self, name, role):
+        path = f"/service-accounts/{name}"
+        self.admin.must("PUT", path, {"roles": [role]})
+        return self.node.client(token=self.admin.must("POST", f"{path}/tokens", {"label": "bench"})["token"])
 
     def publisher(self):
         """pakx limits the requests of an account."""
@@ -39,10 +45,7 @@ class Registry:
             return self.admin
         number = next(self.publishes) // PAKX_PUBLISHES
         if number not in self.publishers:
-            path = f"/service-accounts/publisher-{number}"
-            self.admin.must("PUT", path, {"roles": ["admin"]})
-            token = self.admin.must("POST", f"{path}/tokens", {"label": "bench"})["token"]
-            self.publishers[number] = self.node.client(token=token)
+            self.publishers[number] = self.new_account(f"publisher-{number}", "admin")
         return self.publishers[number]
 
     def publish(self, repo, package, version):
@@ -55,8 +58,9 @@ class Registry:
         return version
 
     def new_repository(self, name):
-        self.admin.must("PUT", f"/repositories/{name}",
-                        {"repo": {"type": self.kind.name, "storage": "default"}})
+        self.admin.must(
+            "PUT", f"/repositories/{name}", {"repo": {"type": self.kind.name, "storage": "default"}}
+        )
         return name
 
     def other_package(self, number):
@@ -73,8 +77,11 @@ class Registry:
         self.publish(self.new_repository(f"team-{number}"), self.package, "1.0.0")
 
     def grow(self, axis, size):
-        add = {"packages": self.add_package, "versions": self.add_version,
-               "repositories": self.add_repository}[axis]
+        add = {
+            "packages": self.add_package,
+            "versions": self.add_version,
+            "repositories": self.add_repository,
+        }[axis]
         with ThreadPoolExecutor(PUBLISHERS) as pool:
             list(pool.map(add, range(self.counts[axis], size)))
         self.counts[axis] = self.size = size

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The features that features.py times: what package clients request, every GET of the API, the commands that
 work on packages or repositories, and every page of the console that is about them or has a fixed address."""
+
 import functools
 import json
 import re
@@ -16,12 +17,17 @@ from route_tables import all_routes
 
 API = "/api/v1"
 # A route or a page about one of these is not timed, because none grows with the registry.
-ONE_OBJECT = re.compile(r"/(auth|auth-providers|users|tokens|roles|settings|advisories|blocks|jobs|presets|"
-                        r"repository-types|agents|fleet|storages|service-accounts|trust-rules|webhooks|"
-                        r"deletions|manual)(/\w+)?/[:*]")
+ONE_OBJECT = re.compile(
+    r"/(auth|auth-providers|users|tokens|roles|settings|advisories|blocks|jobs|presets|"
+    r"repository-types|agents|fleet|storages|service-accounts|trust-rules|webhooks|"
+    r"deletions|manual)(/\w+)?/[:*]"
+)
 # These name routes by their last segment.
-NOT_TIMED = {"events": "it never ends", "download-direct": "it needs a token for each download",
-             "signing-keys": "few formats have keys"}
+NOT_TIMED = {
+    "events": "it never ends",
+    "download-direct": "it needs a token for each download",
+    "signing-keys": "few formats have keys",
+}
 OF_IMAGES = ("tag-history", "workloads")
 OF_GROUPS_TOO = ("members", "packages", "*package", "tree")
 RULES = [{"keep_versions": 1}]
@@ -41,7 +47,7 @@ def client_tasks(r):
     kind, tasks = r.kind, {"client: publish": r.publish_next}
 
     def read(request, *subject):
-        succeeds(request(r.admin, *subject), subject)
+        succeeds(request(r.reader, *subject), subject)
 
     for role, repo in ("hosted", r.hosted), ("proxy", r.proxy), ("group", r.group):
         package = kind.proxied(r.hosted, r.package) if role == "proxy" else r.package
@@ -50,24 +56,35 @@ def client_tasks(r):
         tasks[f"client: download, {role}"] = functools.partial(read, kind.download, repo, package, "1.0.0")
         for path in kind.catalogs:
             url = f"/{repo}/{path.format(hosted=r.hosted)}"
-            tasks[f"client: {path}, {role}"] = lambda url=url: succeeds(r.admin.repo("GET", url), url)
+            tasks[f"client: {path}, {role}"] = lambda url=url: succeeds(r.reader.repo("GET", url), url)
     return tasks
 
 
 def api_queries(r):
     """By the last segment of the route."""
     name, word, file = quote(r.kind.named(r.package)), r.kind.word(r.package), quote(stored_path(r))
-    return (dict.fromkeys(("artifact", "pull", "download", "properties", "locate"), f"path={file}") |
-            dict.fromkeys(("tag-history", "workloads"), f"package={name}") |
-            {"retention": f"rules={quote(json.dumps(RULES))}", "search": f"q={word}", "move": "to=renamed",
-             "search/packages": f"q={word}", "affected": f"q={r.kind.name}:{name}", "backups": "storage=default",
-             "explain": f"repository={r.group}&package={name}"})
+    return (
+        dict.fromkeys(("artifact", "pull", "download", "properties", "locate"), f"path={file}")
+        | dict.fromkeys(("tag-history", "workloads"), f"package={name}")
+        | {
+            "retention": f"rules={quote(json.dumps(RULES))}",
+            "search": f"q={word}",
+            "move": "to=renamed",
+            "search/packages": f"q={word}",
+            "affected": f"q={r.kind.name}:{name}",
+            "backups": "storage=default",
+            "explain": f"repository={r.group}&package={name}",
+        }
+    )
 
 
 def api_tasks(r):
     queries, tasks = api_queries(r), {}
-    patterns = [route.pattern.removeprefix(API) for route in all_routes()
-                if (route.table, route.method) == ("api", "GET")]
+    patterns = [
+        route.pattern.removeprefix(API)
+        for route in all_routes()
+        if (route.table, route.method) == ("api", "GET")
+    ]
     for pattern in patterns:
         last = pattern.rpartition("/")[2]
         if ONE_OBJECT.search(pattern) or last in NOT_TIMED or (last in OF_IMAGES and r.kind.name != "docker"):
@@ -94,10 +111,12 @@ def version_tasks(r):
     def on_newest(verb, repo, *words):
         command(r, "package", verb, repo, name, r.kind.full_version(newest[-1]), *words)
 
-    return {"client: publish again": lambda: newest.append(r.publish_next()),
-            "CLI: package copy": lambda: on_newest("copy", r.hosted, target),
-            "CLI: package delete": lambda: on_newest("delete", r.hosted),
-            "CLI: deletion undo, one version": lambda: undo_newest(r)}
+    return {
+        "client: publish again": lambda: newest.append(r.publish_next()),
+        "CLI: package copy": lambda: on_newest("copy", r.hosted, target),
+        "CLI: package delete": lambda: on_newest("delete", r.hosted),
+        "CLI: deletion undo, one version": lambda: undo_newest(r),
+    }
 
 
 def undo_newest(r):
@@ -106,12 +125,28 @@ def undo_newest(r):
 
 def quick_commands(r):
     name = r.kind.named(r.package)
-    lines = [("status",), ("repo", "list"), ("repo", "access", r.hosted), ("package", "list", r.hosted),
-             ("package", "show", r.hosted, name), ("file", "list", r.hosted), ("deletion", "list"),
-             ("search", r.kind.word(r.package)), ("explain", r.group, name), ("block", "list"),
-             ("affected", f"{r.kind.name}:{name}"), ("cooldown", "blocked"), ("audit",), ("config", "export")]
-    return {"CLI: " + " ".join(word for word in words[:2] if word.isalpha() and word != name):
-            functools.partial(command, r, *words) for words in lines}
+    lines = [
+        ("status",),
+        ("repo", "list"),
+        ("repo", "access", r.hosted),
+        ("package", "list", r.hosted),
+        ("package", "show", r.hosted, name),
+        ("file", "list", r.hosted),
+        ("deletion", "list"),
+        ("search", r.kind.word(r.package)),
+        ("explain", r.group, name),
+        ("block", "list"),
+        ("affected", f"{r.kind.name}:{name}"),
+        ("cooldown", "blocked"),
+        ("audit",),
+        ("config", "export"),
+    ]
+    return {
+        "CLI: " + " ".join(word for word in words[:2] if word.isalpha() and word != name): functools.partial(
+            command, r, *words
+        )
+        for words in lines
+    }
 
 
 def retention_tasks(r):
@@ -123,8 +158,13 @@ def retention_tasks(r):
         run_retention(r.admin, [r.node])
         set_rules(None)
 
-    return {"CLI: retention show": lambda: command(r, "retention", "show", r.hosted, "--rules", json.dumps(RULES)),
-            "API: POST /retention": run, "CLI: deletion undo, a retention run": lambda: undo_newest(r)}
+    return {
+        "CLI: retention show": lambda: command(
+            r, "retention", "show", r.hosted, "--rules", json.dumps(RULES)
+        ),
+        "API: POST /retention": run,
+        "CLI: deletion undo, a retention run": lambda: undo_newest(r),
+    }
 
 
 def long_commands(r):
@@ -135,21 +175,36 @@ def long_commands(r):
     blocked = (r.kind.blocked(r.other_package(number), f"9.{r.size}.0") for number in range(r.size))
     (folder / "blocks.txt").write_text("".join(f"{b['package']}@{b['versions']}\n" for b in blocked))
     port = f"--repo-url=http://127.0.0.1:{r.node.port}"
-    lines = {"export": ("export", r.hosted, folder / "export", port),
-             "import": ("import", folder / "export", copy, port),
-             "repo delete": ("repo", "delete", copy, "--yes"), "check": ("check",),
-             "backup create": ("backup", "create", backups), "backup verify": ("backup", "verify", backups),
-             "audit verify": ("audit", "verify"), "repo clear-cache": ("repo", "clear-cache", r.proxy),
-             "block add --from": ("block", "add", "--from", folder / "blocks.txt", "--format", r.kind.name,
-                                  "--reason", "a benchmark"),
-             "affected --from": ("affected", "--from", folder / "blocks.txt", "--format", r.kind.name)}
+    lines = {
+        "export": ("export", r.hosted, folder / "export", port),
+        "import": ("import", folder / "export", copy, port),
+        "repo delete": ("repo", "delete", copy, "--yes"),
+        "check": ("check",),
+        "backup create": ("backup", "create", backups),
+        "backup verify": ("backup", "verify", backups),
+        "audit verify": ("audit", "verify"),
+        "repo clear-cache": ("repo", "clear-cache", r.proxy),
+        "block add --from": (
+            "block",
+            "add",
+            "--from",
+            folder / "blocks.txt",
+            "--format",
+            r.kind.name,
+            "--reason",
+            "a benchmark",
+        ),
+        "affected --from": ("affected", "--from", folder / "blocks.txt", "--format", r.kind.name),
+    }
     return {f"CLI: {name}": functools.partial(command, r, *words) for name, words in lines.items()}
 
 
 def tasks_of(r):
     """The quick tasks can be repeated. The long ones run once, in this order."""
-    return (client_tasks(r) | api_tasks(r) | quick_commands(r) | version_tasks(r),
-            retention_tasks(r) | long_commands(r))
+    return (
+        client_tasks(r) | api_tasks(r) | quick_commands(r) | version_tasks(r),
+        retention_tasks(r) | long_commands(r),
+    )
 
 
 def console_times(r):
@@ -161,6 +216,12 @@ def console_times(r):
         address = pattern.replace(":", r.group if pattern.endswith("/members") else r.hosted)
         pages[pattern] = address.replace("*", r.kind.named(r.package) if "/packages/" in pattern else "")
     result = Path(r.node.dir, "console.json")
-    use("page_times", [r.node], Path(r.node.dir, f"browser-{r.size}"), pages=pages, runs=RUNS,
-        result=str(result))
+    use(
+        "page_times",
+        [r.node],
+        Path(r.node.dir, f"browser-{r.size}"),
+        pages=pages,
+        runs=RUNS,
+        result=str(result),
+    )
     return json.loads(result.read_text())

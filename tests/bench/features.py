@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """How the cost of each feature grows when a registry gets ten times the packages, the versions or the
 repositories. feature_tasks.py has the features, and feature_registry.py the registry."""
-import contextlib
-import os
+
 import resource
 import statistics
 import time
@@ -12,6 +11,7 @@ from feature_registry import Registry
 from feature_tasks import console_times, tasks_of
 from growth import cpu_seconds
 from load import DIR, RUNS, option, say, wanted
+from pantera import Node
 
 USUAL_SIZES = {"packages": 200, "versions": 300, "repositories": 50}
 # Manifests and layers, an index made from rows, a document for each package, and one for the repository.
@@ -42,8 +42,10 @@ def measure(registry, with_console):
         registry.wait_until_idle()
         for name, action in quick.items():
             costs.setdefault(name, []).append(cost_of(registry, action))
-    medians = {name: {unit: statistics.median(cost[unit] for cost in runs) for unit in runs[0]}
-               for name, runs in costs.items()}
+    medians = {
+        name: {unit: statistics.median(cost[unit] for cost in runs) for unit in runs[0]}
+        for name, runs in costs.items()
+    }
     if with_console:
         medians |= {f"console: {page}": {"ms": ms} for page, ms in console_times(registry).items()}
     for name, action in long.items():
@@ -54,16 +56,27 @@ def measure(registry, with_console):
 
 def growth_along(axis, kind, with_console):
     usual = round(USUAL_SIZES[axis] * float(option("breadth", 1)))
-    with contextlib.closing(Registry(os.path.join(DIR, f"features-{axis}-{kind.name}"), kind)) as registry:
-        costs = []
+    node, costs = Node(f"{DIR}/features-{axis}-{kind.name}").start(), []
+    try:
+        registry = Registry(node, kind)
         for size in usual, 10 * usual:
             say(f"{kind.name}: {size} {axis}")
             registry.grow(axis, size)
             costs.append(measure(registry, with_console))
+    finally:
+        node.stop()
     small, large = costs
-    return [{"feature": name, "format": kind.name, "axis": axis, "usual": small[name], "tenfold": large[name],
-             "growth": {unit: large[name][unit] / small[name][unit] for unit in small[name]}}
-            for name in small]
+    return [
+        {
+            "feature": name,
+            "format": kind.name,
+            "axis": axis,
+            "usual": small[name],
+            "tenfold": large[name],
+            "growth": {unit: large[name][unit] / small[name][unit] for unit in small[name]},
+        }
+        for name in small
+    ]
 
 
 def features():
@@ -71,13 +84,20 @@ def features():
     names = option("kinds", SAMPLE_FORMATS)
     by_name = {kind.name: kind for kind in FORMATS}
     kinds = FORMATS if names == "all" else [by_name[name] for name in names.split(",")]
-    return {"features": [row for axis in USUAL_SIZES if wanted(axis)
-                         for kind in (kinds[:1] if axis == "repositories" else kinds)
-                         for row in growth_along(axis, kind, kind is kinds[0] and wanted("console"))]}
+    return {
+        "features": [
+            row
+            for axis in USUAL_SIZES
+            if wanted(axis)
+            for kind in (kinds[:1] if axis == "repositories" else kinds)
+            for row in growth_along(axis, kind, kind is kinds[0] and wanted("console"))
+        ]
+    }
 
 
 def print_features(rows):
     """Waiting for a job's next poll hides growth in the elapsed time, so the larger factor counts."""
+
     def growth_of(row):
         return max(row["growth"].values())
 
@@ -85,8 +105,12 @@ def print_features(rows):
     print(f"{'growth':>6} {'usual ms':>9} {'x10 ms':>8} {'x10 CPU':>8}  {'more':12} {'format':11} feature")
     for row in sorted(growing, key=growth_of, reverse=True):
         cpu = f"{row['tenfold']['cpu_ms']:.0f}" if "cpu_ms" in row["tenfold"] else ""
-        print(f"{growth_of(row):6.1f} {row['usual']['ms']:9.1f} {row['tenfold']['ms']:8.0f} {cpu:>8}  "
-              f"{row['axis']:12} {row['format']:11} {row['feature']}")
-    print(f"{sum(growth_of(row) > HIGHEST_GROWTH for row in growing)} of {len(rows)} rows grow by more than "
-          f"{HIGHEST_GROWTH}. The {len(rows) - len(growing)} rows that are not shown grow by at most "
-          f"{SHOWN_GROWTH}, or take at most {SHOWN_MS} ms.")
+        print(
+            f"{growth_of(row):6.1f} {row['usual']['ms']:9.1f} {row['tenfold']['ms']:8.0f} {cpu:>8}  "
+            f"{row['axis']:12} {row['format']:11} {row['feature']}"
+        )
+    print(
+        f"{sum(growth_of(row) > HIGHEST_GROWTH for row in growing)} of {len(rows)} rows grow by more than "
+        f"{HIGHEST_GROWTH}. The {len(rows) - len(growing)} rows that are not shown grow by at most "
+        f"{SHOWN_GROWTH}, or take at most {SHOWN_MS} ms."
+    )

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`pantera import` of an export with many small files, beside 0.7.0, the last release without receipts. Each
 program imports its own export into a new node."""
+
 import contextlib
 import functools
 import os
@@ -50,5 +51,7 @@ def import_rate(release, folder):
 
 
 def importing():
-    ours, theirs = (functools.partial(import_rate, release, export_of(release)) for release in (None, "0.7.0"))
+    ours, theirs = (
+        functools.partial(import_rate, release, export_of(release)) for release in (None, "0.7.0")
+    )
     return {"import_small_files": beside("0.7.0", ours, theirs)}

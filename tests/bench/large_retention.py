@@ -3,6 +3,7 @@
 
 The rows are written into the replica of the stopped node. They all name the same object, and the node has no
 cache, so that each read of a POM waits for the bucket."""
+
 import contextlib
 import itertools
 import json
@@ -22,8 +23,8 @@ ENDINGS = (".pom", ".jar", "-sources.jar")
 OLDER_SHARE = 11  # Each package has three versions, and one in so many has a fourth.
 INSERT = """
 INSERT INTO artifact (doc, repo_id, path, blob_id, size, created_ms, modified_ms, owner, name, version)
-    SELECT doc + ?1, repo_id, ?2, blob_id, size, created_ms + ?1 - 1000000000, created_ms + ?1 - 1000000000, owner,
-           ?3, ?4 FROM seed
+    SELECT doc + ?1, repo_id, ?2, blob_id, size, created_ms + ?1 - 1000000000, created_ms + ?1 - 1000000000,
+           owner, ?3, ?4 FROM seed
 """
 
 
@@ -38,15 +39,21 @@ def fill(node):
     admin = node.admin()
     admin.put_repo("files")
     admin.must("PUT", "/repositories/libs", {"repo": {"type": "maven", "storage": "default"}})
-    admin.put("/libs/com/acme/seed/1.0/seed-1.0.pom", b"<project><modelVersion>4.0.0</modelVersion></project>")
+    admin.put(
+        "/libs/com/acme/seed/1.0/seed-1.0.pom", b"<project><modelVersion>4.0.0</modelVersion></project>"
+    )
     node.stop()
     with contextlib.closing(sqlite3.connect(f"{node.data}/replica.db")) as db:
         db.execute("CREATE TEMP TABLE seed AS SELECT * FROM artifact WHERE path GLOB '*.pom'")
         db.executemany(INSERT, ((number, *file) for number, file in enumerate(files(), 1)))
-        db.executescript("UPDATE blob SET refs = (SELECT count(*) FROM artifact WHERE blob_id = blob.id);"
-                         "UPDATE counter SET value = (SELECT max(doc) FROM artifact) WHERE name = 'artifact_doc';"
-                         + INDEX + "UPDATE local_search_state SET indexed = (SELECT max(doc) FROM artifact);"
-                         + COUNT + SKIP_READING)
+        db.executescript(
+            "UPDATE blob SET refs = (SELECT count(*) FROM artifact WHERE blob_id = blob.id);"
+            "UPDATE counter SET value = (SELECT max(doc) FROM artifact) WHERE name = 'artifact_doc';"
+            + INDEX
+            + "UPDATE local_search_state SET indexed = (SELECT max(doc) FROM artifact);"
+            + COUNT
+            + SKIP_READING
+        )
     node.start()
 
 
@@ -55,7 +62,9 @@ def preview(node, keep):
     node.stop()
     cli = admin_cli(node.start())
     began = time.monotonic()
-    process = cli.start("retention", "show", "libs", "--json", "--rules", json.dumps([{"keep_versions": keep}]))
+    process = cli.start(
+        "retention", "show", "libs", "--json", "--rules", json.dumps([{"keep_versions": keep}])
+    )
     output, errors = process.communicate()
     seconds = time.monotonic() - began
     assert process.returncode == 0, errors
@@ -88,8 +97,15 @@ def retention():
         node = Node(f"{DIR}/retention", config={"storage": storage, "cache": {"bytes": 0}})
         stack.callback(node.stop)
         fill(node.start())
-        rows = {f"retention_preview_of_{name}": {"pantera": median([preview(node, keep) for _ in range(RUNS)])}
-                for name, keep in (("nothing", 4), ("old_versions", 3))}
+        rows = {
+            f"retention_preview_of_{name}": {"pantera": median([preview(node, keep) for _ in range(RUNS)])}
+            for name, keep in (("nothing", 4), ("old_versions", 3))
+        }
         idle, during = uploads(node.admin()), uploads_during_run(node.admin())
-        return rows | {"uploads_during_retention": {"pantera": during, "no run": idle,
-                                                    "ratio": during["per_s"] / idle["per_s"]}}
+        return rows | {
+            "uploads_during_retention": {
+                "pantera": during,
+                "no run": idle,
+                "ratio": during["per_s"] / idle["per_s"],
+            }
+        }
