@@ -65,6 +65,8 @@ struct undo { /* the request's memory */
 
     const char **unindexed; /* the restored packages that the repository's indexes may still lack */
     unsigned unindexed_count;
+    enum err err; /* It ends the step, as soon as the indexes have those packages. */
+    struct why why;
 };
 
 /* --- one version --- */
@@ -275,6 +277,18 @@ static void rows_restore(struct undo *u, const struct repo *repo)
         registry_restore_rows(u->req, repo, &u->way, rows, count, on_restored);
 }
 
+/* Gathers more rows if necessary. False: the step has nothing more to restore. */
+static bool rows_are_ready(struct undo *u)
+{
+    if (u->row_at < u->row_count)
+        return true;
+    if (u->batch_at == u->batch_count)
+        batch_gather(u);
+    if (u->batch_count > 0)
+        rows_gather(u);
+    return u->batch_count > 0;
+}
+
 static void undo_continue(struct undo *u)
 {
     const struct repo *repo = repo_ref_get(worker_of(u->req)->registry, &u->repo);
@@ -283,19 +297,14 @@ static void undo_continue(struct undo *u)
         u->done(u->req, ERR_NOT_FOUND, &(struct why){ "the repository no longer exists" }, &u->result);
         return;
     }
-    if (u->row_at == u->row_count) {
-        if (u->batch_at == u->batch_count)
-            batch_gather(u);
-        if (u->batch_count == 0) {
-            if (u->unindexed_count > 0)
-                suite_await(u, repo);
-            else
-                step_end(u);
-            return;
-        }
-        rows_gather(u);
-    }
-    rows_restore(u, repo);
+    if (u->err == OK && rows_are_ready(u))
+        rows_restore(u, repo);
+    else if (u->unindexed_count > 0)
+        suite_await(u, repo);
+    else if (u->err != OK)
+        u->done(u->req, u->err, &u->why, &u->result);
+    else
+        step_end(u);
 }
 
 /* These errors are about the versions themselves, so the others can still come back. */
@@ -311,10 +320,9 @@ static void on_restored(struct http_request *req, enum err e, const struct why *
     bool is_single = u->goes_singly || u->batch_count == 1;
 
     if (e != OK && !is_obstacle(e)) {
-        u->done(req, e, why, &u->result);
-        return;
-    }
-    if (e != OK) { /* A single version is skipped. A batch is tried again, one version at a time. */
+        u->err = e;
+        u->why = why ? *why : (struct why){ "" };
+    } else if (e != OK) { /* A single version is skipped. A batch is tried again, one version at a time. */
         u->row_at = u->row_count;
         u->goes_singly = true;
         if (is_single)

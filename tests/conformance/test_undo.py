@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """With default settings, every way to delete in every format is one deletion. Undoing it gives clients and
 pages what they had before, and purging it leaves nothing."""
+import itertools
 import json
+import os
 
 import pytest
 
 from client_deletions import client_deletions
+from conditions import KINDS
+from deletions import Deletions
 from drivers import FORMATS
 from watched_repository import VERSIONS, WatchedRepository
 
@@ -50,6 +54,21 @@ def test_a_retention_run(place, kind):
     place.configure(watched.repo, retention=None)
     assert watched.deletions.get(watched.deletions.only())["reason"] == "retention"
     watched.expect_undo()
+
+
+def test_an_undo_that_fails_has_listed_what_came_back(place):
+    deb, packages = KINDS["deb"], [f"lib{n}" for n in range(6)]
+    repo = place.repository(deb)
+    for package, version in itertools.product(packages, ("1.0.0", "1.1.0")):
+        place.publish(deb, repo, package, version, os.urandom(50_000).hex())
+    place.configure(repo, retention=[{"keep_versions": 1}])
+    place.run_retention()
+    deletions = Deletions(place.admin, repo)
+    place.configure(repo, retention=None, quota=deletions.sizes()["size"] * 3 // 2)
+    assert place.admin.api("POST", f"/deletions/{deletions.only()}/undo", {}).status == 507
+    listed = [package for package in packages if "1.0.0" in deb.versions(place.admin, repo, package)]
+    stored = [name for name in packages if deb.download(place.admin, repo, name, "1.0.0").status == 200]
+    assert listed == stored != []
 
 
 @every_format
