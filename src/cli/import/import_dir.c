@@ -27,7 +27,9 @@ static FTS *walk_open(char *path)
 
 static bool is_content(const FTSENT *e)
 {
-    return e->fts_info == FTS_F && strcmp(e->fts_name, EXPORT_LIST_NAME) != 0;
+    bool is_draft = e->fts_level == 1 && export_is_draft(e->fts_name); /* of an interrupted export */
+
+    return e->fts_info == FTS_F && strcmp(e->fts_name, EXPORT_LIST_NAME) != 0 && !is_draft;
 }
 
 static bool dir_next(struct import_source *source, struct import_item *ret)

@@ -18,7 +18,6 @@
 #include "pantera/base/text.h"
 #include "src/cli/migrate/export.h"
 
-#define DRAFT_PREFIX ".pantera-export-"
 enum { BATCH_FILES = 256 }; /* are checked together, and then written */
 
 bool file_sha256_read(FILE *file, char ret_hex[65])
@@ -57,7 +56,7 @@ struct draft { /* a file under a temporary name */
 /* `slot` tells apart the drafts that are open together. */
 static const char *draft_path(struct export_run *x, size_t slot)
 {
-    return arena_printf(&x->arena, "%s/" DRAFT_PREFIX "%zu", x->folder, slot);
+    return arena_printf(&x->arena, "%s/" EXPORT_DRAFT_NAME "-%zu", x->folder, slot);
 }
 
 /* Prints the error and returns false on failure. */
@@ -247,7 +246,7 @@ static bool path_is_usable(struct export_run *x, const char *path)
     else if (strcmp(path, EXPORT_LIST_NAME) == 0)
         migration_fail(&x->m, "%s/%s: the export needs this name for its list; download the file by itself",
                        x->folder, path);
-    else if (strncmp(path, DRAFT_PREFIX, strlen(DRAFT_PREFIX)) == 0)
+    else if (export_is_draft(path))
         migration_fail(&x->m,
                        "%s/%s: the export needs this name while it writes; download the file by itself",
                        x->folder, path);

@@ -2,6 +2,7 @@
 /* Reads the list of an export. */
 #include "src/cli/migrate/export_list.h"
 
+#include <fnmatch.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -21,6 +22,11 @@ static bool entries_are_valid(json_t *entries)
             return false;
     }
     return json_is_object(entries);
+}
+
+bool export_is_draft(const char *path)
+{
+    return strcmp(path, EXPORT_DRAFT_NAME) == 0 || fnmatch(EXPORT_DRAFT_NAME "-[0-9]", path, 0) == 0;
 }
 
 bool export_list_exists(struct arena *a, const char *folder)

@@ -23,8 +23,10 @@
 #include "src/cli/import/import.h"
 
 #define EXPORT_LIST_NAME ".pantera-export.json"
-enum { EXPORT_LIST_MIB_MAX = 128 }; /* A parsed list takes several times its size. */
+#define EXPORT_DRAFT_NAME ".pantera-export" /* With "-" and a digit, it names a file that is being written. */
+enum { EXPORT_LIST_MIB_MAX = 128 };         /* A parsed list takes several times its size. */
 
+bool export_is_draft(const char *path); /* `path` is below the export's folder. */
 bool export_list_exists(struct arena *a, const char *folder);
 /* Returns the list at `path`, or in the folder `path`. Prints the error and returns NULL if the
  * list cannot be read. The result belongs to the command's arena. */

@@ -152,7 +152,7 @@ def test_retention_changes_several_documents_together(make_node, bucket):
 
 def test_an_export_downloads_several_files_together(make_node, bucket, tmp_path):
     admin = admin_with(make_node, bucket, "file")
-    files = {f"file-{n}": b"%d" % n for n in range(20)}
+    files = {f"file-{n}": b"%d" % n for n in range(19)} | {".pantera-export-notes": b"no draft"}
     for name, content in files.items():
         admin.put(f"/libs/{name}", content)
     (out := tmp_path / "out").mkdir()
@@ -163,6 +163,13 @@ def test_an_export_downloads_several_files_together(make_node, bucket, tmp_path)
     assert (summary["written"], summary["present"]) == (19, 1)
     assert {path.name: path.read_bytes() for path in out.iterdir() if path.suffix != ".json"} == files
     assert bucket.gate.has_gathered
+
+
+def test_an_import_skips_the_drafts_of_an_interrupted_export(bench, tmp_path):
+    for name in "whole", ".pantera-export", ".pantera-export-3":
+        (tmp_path / name).write_text(name)
+    bench.cli.variables["PANTERA_REPO_URL"] = f"http://{bench.host}"
+    assert bench.cli.json("import", str(tmp_path), bench.repository("file"))["created"] == 1
 
 
 def cached_files(bench, count):
