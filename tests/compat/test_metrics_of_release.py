@@ -35,6 +35,8 @@ def act(admin, upstream, folder):
         wait_until("the answer is cached", lambda: figure_of(admin, "pantera_proxy_flights") == 0)
     upstream.every = upstream.status(500)
     assert admin.repo("GET", "/mirror/broken").status >= 500
+    wait_until("the last request is counted, which happens after its response",
+               lambda: figure_of(admin, 'pantera_repository_requests_total{repo="mirror"}') == 5)
 
 
 def scrapes(program, folder, upstream):
