@@ -112,6 +112,7 @@ def dashboard_requests(admin):
     return sum(hour["requests"] for hour in admin.must("GET", "/dashboard/traffic")["data"])
 
 
+@pytest.mark.long
 def test_former_repositories_do_not_fill_the_table(admin):
     """A download is in progress all the time, and must be counted for its own repository when it ends."""
     size = 32 << 20

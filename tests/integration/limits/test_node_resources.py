@@ -112,6 +112,7 @@ def test_a_crowd_of_uploads_fills_no_node(make_node):
     wait_until("all memory is released", lambda: figure_of(admin, RESERVED) == 0)
 
 
+@pytest.mark.long
 def test_large_writes_do_not_pile_up_in_the_raft_log(make_node):
     admin = make_node({"memory": "128MiB"}).admin(timeout=120)
     for report in range(40):

@@ -224,6 +224,7 @@ def test_a_stale_voter_is_not_recovered_while_a_remote_member_responds(regions):
     far.start(wait=False).wait_ready(60)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("voters, remotes", [(3, 0), (3, 1), (1, 1)])
 def test_distance_is_not_mistaken_for_a_sick_disk(make_regions, voters, remotes):
     regions = make_regions(voters=voters, remotes=remotes)
