@@ -21,8 +21,6 @@ class Registry:
         place = Place([node], node.dir)
         self.admin, self.cli = self.node.admin(timeout=600), admin_cli(self.node)
         self.admin.folder = node.dir
-        # `affected` would list everything that a publisher has published after a download.
-        self.reader = self.new_account("builds", "reader")
         self.hosted = place.repository(kind)
         self.proxy = place.proxy(kind, self.hosted)
         self.group = place.group(kind, self.hosted, self.proxy)
@@ -33,6 +31,8 @@ class Registry:
             "POST", "/blocks", kind.blocked(self.package, "9.0.0") | {"reason": "a policy costs time"}
         )
         self.publish(self.hosted, self.package, "1.0.0")
+        # `affected` lists what was published after a download, so both sizes must come after one.
+        assert kind.download(self.admin, self.hosted, self.package, "1.0.0").status == 200
 
     def new_account(self, name, role):
         path = f"/service-accounts/{name}"

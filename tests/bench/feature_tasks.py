@@ -47,7 +47,7 @@ def client_tasks(r):
     kind, tasks = r.kind, {"client: publish": r.publish_next}
 
     def read(request, *subject):
-        succeeds(request(r.reader, *subject), subject)
+        succeeds(request(r.admin, *subject), subject)
 
     for role, repo in ("hosted", r.hosted), ("proxy", r.proxy), ("group", r.group):
         package = kind.proxied(r.hosted, r.package) if role == "proxy" else r.package
@@ -56,7 +56,7 @@ def client_tasks(r):
         tasks[f"client: download, {role}"] = functools.partial(read, kind.download, repo, package, "1.0.0")
         for path in kind.catalogs:
             url = f"/{repo}/{path.format(hosted=r.hosted)}"
-            tasks[f"client: {path}, {role}"] = lambda url=url: succeeds(r.reader.repo("GET", url), url)
+            tasks[f"client: {path}, {role}"] = lambda url=url: succeeds(r.admin.repo("GET", url), url)
     return tasks
 
 
