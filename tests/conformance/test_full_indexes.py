@@ -185,8 +185,9 @@ def test_a_list_of_dense_entries_can_be_deleted_from(node, kind):
     index.undo(*index.delete_in_every_way())
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("kind", [kind for kind in KINDS if kind.name in OWN_CODE], ids=str)
+@pytest.mark.parametrize("kind", [
+    pytest.param(kind, id=kind.name, marks=[] if kind.name == "helm" else pytest.mark.long)
+    for kind in KINDS if kind.name in OWN_CODE])
 def test_an_index_that_has_grown_on_a_larger_node_can_be_deleted_from(make_node, kind):
     node = make_node(env={"PANTERA_MEMORY": "2GiB"})
     index = FullIndex(node, kind)
