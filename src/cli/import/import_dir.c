@@ -25,11 +25,14 @@ static FTS *walk_open(char *path)
     return fts_open((char *const[]){ path, NULL }, FTS_PHYSICAL | FTS_NOCHDIR, by_name);
 }
 
+static bool is_draft(const FTSENT *e)
+{
+    return e->fts_info == FTS_F && e->fts_level == 1 && export_is_draft(e->fts_name);
+}
+
 static bool is_content(const FTSENT *e)
 {
-    bool is_draft = e->fts_level == 1 && export_is_draft(e->fts_name); /* of an interrupted export */
-
-    return e->fts_info == FTS_F && strcmp(e->fts_name, EXPORT_LIST_NAME) != 0 && !is_draft;
+    return e->fts_info == FTS_F && strcmp(e->fts_name, EXPORT_LIST_NAME) != 0 && !is_draft(e);
 }
 
 static bool dir_next(struct import_source *source, struct import_item *ret)
@@ -43,6 +46,8 @@ static bool dir_next(struct import_source *source, struct import_item *ret)
             import_skip(source, e->fts_path, "it is a symbolic link, and links are not followed");
         } else if (e->fts_info == FTS_DEFAULT || e->fts_info == FTS_DC) {
             import_skip(source, e->fts_path, "it is not a regular file");
+        } else if (is_draft(e)) {
+            cli_say_tamed("skipped %s: an interrupted export has left it behind", e->fts_path);
         } else if (is_content(e)) {
             ret->from = strdup(e->fts_path);
             ret->path = strdup(e->fts_path + s->root);

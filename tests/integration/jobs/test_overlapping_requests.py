@@ -170,6 +170,7 @@ def test_an_import_skips_the_drafts_of_an_interrupted_export(bench, tmp_path):
         (tmp_path / name).write_text(name)
     bench.cli.variables["PANTERA_REPO_URL"] = f"http://{bench.host}"
     assert bench.cli.json("import", str(tmp_path), bench.repository("file"))["created"] == 1
+    assert bench.cli.err.count("an interrupted export") == 2
 
 
 def cached_files(bench, count):
