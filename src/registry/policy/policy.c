@@ -133,18 +133,30 @@ struct cooldown_verdict policy_block_verdict(const struct policy_view *v, const 
     return verdict;
 }
 
-struct cooldown_verdict policy_source_verdict(const struct policy_view *v, const char *version,
-                                              const char *source, int64_t now)
+/* `source` is a file_facts.source: "NAME VERSION". Returns NULL if it has no such form. */
+static const char *source_name(struct arena *a, const char *source)
 {
-    const char *space = source && v->block_count ? strchr(source, ' ') : NULL;
+    const char *space = source ? strchr(source, ' ') : NULL;
+
+    return space ? arena_strndup(a, source, (size_t)(space - source)) : NULL;
+}
+
+/* The verdict of the blocks of the source package from which a binary's `version` was built. `v` is the view
+ * of that source package, or of all packages. */
+static struct cooldown_verdict source_verdict(const struct policy_view *v, const char *source,
+                                              const char *version, int64_t decided_ms, int64_t now)
+{
+    struct cooldown_verdict verdict = { .allowed = true };
     struct arena a;
 
-    if (!space)
-        return (struct cooldown_verdict){ .allowed = true };
+    if (!v->block_count)
+        return verdict;
     arena_init(&a);
-    const char *name = arena_strndup(&a, source, (size_t)(space - source));
-    const char *key = arena_printf(&a, SOURCE_KEY_PREFIX "%s", package_key(&a, v->type, name));
-    struct cooldown_verdict verdict = judge_blocks(v, &a, key, space + 1, version, decided(v, version), now);
+    const char *name = source_name(&a, source);
+    if (name) {
+        const char *key = arena_printf(&a, SOURCE_KEY_PREFIX "%s", package_key(&a, v->type, name));
+        verdict = judge_blocks(v, &a, key, source + strlen(name) + 1, version, decided_ms, now);
+    }
     arena_release(&a);
     return verdict;
 }
@@ -277,7 +289,7 @@ static struct policy_verdict_of verdict_report(struct cooldown_verdict verdict)
 struct policy_verdict_of policy_judge_source(const struct policy_view *v, const char *version,
                                              const char *source)
 {
-    return verdict_report(policy_source_verdict(v, version, source, clock_wall_ms()));
+    return verdict_report(source_verdict(v, source, version, decided(v, version), clock_wall_ms()));
 }
 
 struct policy_verdict_of policy_suppose(const struct policy_view *v, const char *version, int64_t released_ms)
@@ -476,16 +488,29 @@ enum err policy_refuse(struct why *why, const struct policy_view *v, const char 
                 version, verdict->reason, age, until, whom);
 }
 
+/* A reference, or NULL if the download names no source package. */
+static struct policy_view *source_view_get(struct registry *r, const struct repo *repo, const char *source)
+{
+    struct arena a;
+
+    arena_init(&a);
+    const char *name = source_name(&a, source);
+    struct policy_view *v = name ? policy_view_get(r, repo, name) : NULL;
+    arena_release(&a);
+    return v;
+}
+
 enum err policy_enforce(struct worker *w, const struct repo *repo, const struct policy_download *d,
                         struct why *why, int64_t *ret_until_ms)
 {
     struct policy_view *v = policy_view_get(w->registry, repo, d->package);
+    struct policy_view *of_source = source_view_get(w->registry, repo, d->source);
     int64_t now = clock_wall_ms();
     struct cooldown_verdict verdict = policy_path_block_verdict(v, d->path, d->version, now);
     enum err e = OK;
 
-    if (verdict.allowed)
-        verdict = policy_source_verdict(v, d->version, d->source, now);
+    if (verdict.allowed && of_source)
+        verdict = source_verdict(of_source, d->source, d->version, decided(v, d->version), now);
     if (verdict.allowed)
         verdict = policy_age_verdict(v, d->version, d->released_ms, now);
     if (!verdict.allowed) {
@@ -495,6 +520,7 @@ enum err policy_enforce(struct worker *w, const struct repo *repo, const struct 
         e = policy_refuse(why, v, d->package, d->version, &verdict);
     }
     policy_view_flush(w, v);
+    policy_view_release(of_source);
     policy_view_release(v);
     return e;
 }

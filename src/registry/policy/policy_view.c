@@ -92,14 +92,15 @@ static void add_source_block(const struct block *part, void *view)
     add_block(&b, v);
 }
 
-/* The source package of a stored binary is in a row. Any other binary brings it along from the index. */
+/* The source package of a stored binary is in a row. Any other binary brings it along from the index, and is
+ * judged by the view of that name, or of all packages. */
 static void source_blocks_load(struct policy_view *v, struct meta_reader *r)
 {
     const char *kind = block_source_kind(&v->arena, v->type);
 
     if (!kind)
         return;
-    blocks_of(r, kind, NULL, add_source_block, v);
+    blocks_of(r, kind, *v->key ? v->key : NULL, add_source_block, v);
     blocks_of_binaries(r, v->repo_id, v->type, v->key, add_block, v);
 }
 

@@ -119,7 +119,7 @@ const struct policy_block *policy_digest_block(const struct policy_view *v, cons
 
 /* In `blocks`, the key of a source package is its name after this prefix. */
 #define SOURCE_KEY_PREFIX "source "
-/* policy_source_verdict for an entry of a catalog. */
+/* For an entry of a catalog: the verdict of the blocks of `source` (file_facts.source). */
 struct policy_verdict_of policy_judge_source(const struct policy_view *v, const char *version,
                                              const char *source);
 
@@ -156,9 +156,6 @@ void policy_record(struct worker *w, const struct repo *repo, const char *packag
  * newer than the block. */
 struct cooldown_verdict policy_block_verdict(const struct policy_view *v, const char *version,
                                              int64_t now_ms);
-/* The verdict of the blocks of `source` (file_facts.source), from which that version was built. */
-struct cooldown_verdict policy_source_verdict(const struct policy_view *v, const char *version,
-                                              const char *source, int64_t now_ms);
 /* As policy_block_verdict for the file at `path`, which passes if it is a descriptor. `path` NULL: no file
  * passes. */
 struct cooldown_verdict policy_path_block_verdict(const struct policy_view *v, const char *path,
