@@ -89,7 +89,8 @@ struct format {
     /* Restores deleted files together with what they need (meta_format.is_its_files), as a restore_fn of
      * registry/restore.h. NULL: their rows are enough. */
     void (*restore)(struct http_request *req, const struct repo *repo, const struct restore_way *way,
-                    const struct deleted_row *rows, unsigned count, registry_done_cb *done);
+                    const struct deleted_row *rows, unsigned count,
+                    void (*done)(enum err e, const struct why *why, void *arg), void *arg);
     /* Adds what a version needs besides its visible files to a copy between repositories. NULL: the document
      * of its model is enough. */
     enum err (*copy)(struct copy_plan *plan, struct why *why);

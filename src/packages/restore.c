@@ -46,15 +46,17 @@ static void restore_free(struct restore *r)
 /* --- the commit --- */
 
 struct answer { /* the request's memory */
+    struct http_request *req;
     const char *path;
     struct repo_ref repo;
     struct restored result;
     registry_restored_cb *done;
 };
 
-static void on_committed(struct http_request *req, enum err e, const struct why *why)
+static void on_committed(enum err e, const struct why *why, void *arg)
 {
-    struct answer *a = req->context;
+    struct answer *a = arg;
+    struct http_request *req = a->req;
 
     if (e == OK && a->path) {
         struct deleted_row *rows = arena_alloc(&req->arena, FILES * sizeof *rows);
@@ -296,12 +298,12 @@ static void restore_commit(struct restore *r)
         return;
     }
     struct answer *a = arena_alloc(&req->arena, sizeof *a);
-    *a = (struct answer){ .path = r->path ? arena_strdup(&req->arena, r->path) : NULL,
+    *a = (struct answer){ .req = req,
+                          .path = r->path ? arena_strdup(&req->arena, r->path) : NULL,
                           .repo = r->task.repo,
                           .result = { r->way, r->file_count },
                           .done = r->done };
-    req->context = a;
-    struct upload *u = package_change(req, repo, on_committed);
+    struct upload *u = package_change_with(req, repo, on_committed, a);
     struct publication *p = container_of(u, struct publication, upload);
     p->restores_from = r->way->choice;
     p->restored_document_bytes = r->before.length;

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Undoes a deletion of files (pantera/packages/undo.h).
  *
- *   GATHER the next versions that share a commit → RESTORE them → GATHER …, until the step is long enough
+ *   GATHER a round → RESTORE its batches at the same time → RETRY those that failed → GATHER …
  *
  * A *step* is the work of one request. It looks at one *page* of the deletion's files, and its result says
- * where the next step begins. A *unit* is one version with its files, and a *batch* is the units of one
- * commit. An *obstacle* is the reason why a version cannot come back. undo_continue and on_restored form the
- * loop. The indexes of a whole repository, such as apt's, are written once for all versions of a step: in
- * suite_await, before step_end answers.
+ * where the next step begins. A *unit* is one version with its files, a *batch* is the units of one commit,
+ * and a *round* is some batches that change different indexes, so that they can wait for the bucket together.
+ * An *obstacle* is the reason why a version cannot come back. undo_continue is the loop over the rounds. The
+ * indexes of a whole repository, such as apt's, are written once for all versions of a step: in suite_await,
+ * before step_end answers.
  *
  * Versions come back in the reverse order of their deletion, so each kept index meets the state that it was
  * replaced by, and tags return to where they were. Images go from the top down instead, in three passes:
@@ -17,6 +18,7 @@
 #include <string.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
 #include "pantera/http/tether.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/manifest.h"
@@ -27,7 +29,8 @@
 #include "pantera/packages/suite.h"
 #include "pantera/worker.h"
 
-enum { PAGE_FILES = 500, STEP_MS = 2000 };
+enum { PAGE_FILES = 500, STEP_MS = 2000, ROUND_BATCHES = 8 };
+#define LARGE_INDEX MIB(1)  /* To limit memory, its batch has a round of its own. */
 enum { COMMIT_FILES = 90 }; /* fewer than a publication splits into batches */
 enum image_pass { PASS_TAGS, PASS_MANIFESTS, PASS_LAYERS, IMAGE_PASSES };
 
@@ -38,6 +41,18 @@ struct unit {
     unsigned count;
     const char *package;      /* NULL: the deletion has changed no index for it */
     struct deleted_row index; /* the package's index as it was before the deletion */
+};
+
+struct batch {
+    struct restore_way way; /* The result of a restore leads back to the batch by it. */
+    struct undo *undo;
+    struct unit *units;
+    unsigned count;
+    unsigned at;      /* these are done */
+    bool goes_singly; /* It has failed, so it is retried alone, with a commit for each version. */
+
+    struct deleted_row *rows; /* the files that are being restored */
+    unsigned row_count, row_at;
 };
 
 struct undo { /* the request's memory */
@@ -54,14 +69,9 @@ struct undo { /* the request's memory */
     struct deletion_file *page; /* the files that this step can look at */
     unsigned page_count, page_at;
 
-    struct unit *batch; /* the versions of the next commit */
-    unsigned batch_count;
-    unsigned batch_at;   /* these are done */
-    bool goes_singly;    /* the whole batch has failed, so each version gets a commit of its own */
-    struct unit waiting; /* it did not fit into the batch; or `report` is NULL */
-
-    struct deleted_row *rows; /* the files that are being restored */
-    unsigned row_count, row_at;
+    struct batch round[ROUND_BATCHES];
+    unsigned round_count, running;
+    struct unit waiting; /* it did not fit into the round; or `report` is NULL */
 
     const char **unindexed; /* the restored packages that the repository's indexes may still lack */
     unsigned unindexed_count;
@@ -171,42 +181,72 @@ static struct unit unit_next(struct undo *u)
     return (struct unit){ 0 };
 }
 
-static bool fits_batch(const struct undo *u, const struct unit *unit, unsigned file_count)
+static bool restores_images(const struct undo *u)
 {
-    if (u->batch_count == 0)
-        return true;
-    return unit->index.id == u->batch->index.id && file_count + unit->count <= COMMIT_FILES;
+    return type_has_parts(u->type) && u->result.next.pass != PASS_LAYERS;
 }
 
-/* An image has a commit of its own, which can restore the files that come next. */
-static void batch_gather(struct undo *u)
+/* An image has a commit of its own. */
+static bool fits_batch(const struct batch *b, const struct unit *unit)
 {
-    bool is_image = type_has_parts(u->type) && u->result.next.pass != PASS_LAYERS;
-    struct unit unit = u->waiting.report ? u->waiting : unit_next(u);
-    unsigned file_count = 0;
+    unsigned file_count = unit->count;
 
-    u->batch_count = u->batch_at = 0;
-    u->goes_singly = false;
-    while (unit.report && fits_batch(u, &unit, file_count)) {
-        u->batch[u->batch_count++] = unit;
-        file_count += unit.count;
-        unit = is_image ? (struct unit){ 0 } : unit_next(u);
+    for (unsigned i = 0; i < b->count; i++)
+        file_count += b->units[i].count;
+    return !restores_images(b->undo) && unit->index.id == b->units->index.id && file_count <= COMMIT_FILES;
+}
+
+static bool has_small_index(const struct unit *unit)
+{
+    return unit->package && unit->index.size <= (int64_t)LARGE_INDEX;
+}
+
+/* The changes of one index must keep their order. Files without an index can belong to any package. */
+static bool fits_round(const struct undo *u, const struct unit *unit)
+{
+    if (u->round_count == ROUND_BATCHES)
+        return false;
+    for (unsigned i = 0; i < u->round_count && !restores_images(u); i++) {
+        const struct unit *other = u->round[i].units;
+        if (!has_small_index(unit) || !has_small_index(other) ||
+            strcmp(unit->index.path, other->index.path) == 0)
+            return false;
+    }
+    return true;
+}
+
+/* False: the step has nothing more to restore. */
+static bool round_gather(struct undo *u)
+{
+    struct unit unit = u->waiting.report ? u->waiting : unit_next(u);
+    struct batch *last = NULL;
+
+    for (u->round_count = 0; unit.report; unit = unit_next(u)) {
+        if (!last || !fits_batch(last, &unit)) {
+            if (!fits_round(u, &unit))
+                break;
+            last = &u->round[u->round_count++];
+            *last = (struct batch){ .way = u->way, .undo = u };
+        }
+        last->units = arena_grow(&u->req->arena, last->units, last->count, sizeof unit);
+        last->units[last->count++] = unit;
     }
     u->waiting = unit;
+    return u->round_count > 0;
 }
 
 /* Takes the files of the rest of the batch, or of its next version. */
-static void rows_gather(struct undo *u)
+static void rows_gather(struct batch *b)
 {
-    unsigned end = u->goes_singly ? u->batch_at + 1 : u->batch_count, count = 0;
+    unsigned end = b->goes_singly ? b->at + 1 : b->count, count = 0;
 
-    for (unsigned i = u->batch_at; i < end; i++)
-        count += u->batch[i].count;
-    u->rows = arena_alloc(&u->req->arena, count * sizeof *u->rows);
-    u->row_count = u->row_at = 0;
-    for (unsigned i = u->batch_at; i < end; i++) {
-        memcpy(u->rows + u->row_count, u->batch[i].rows, u->batch[i].count * sizeof *u->rows);
-        u->row_count += u->batch[i].count;
+    for (unsigned i = b->at; i < end; i++)
+        count += b->units[i].count;
+    b->rows = arena_alloc(&b->undo->req->arena, count * sizeof *b->rows);
+    b->row_count = b->row_at = 0;
+    for (unsigned i = b->at; i < end; i++) {
+        memcpy(b->rows + b->row_count, b->units[i].rows, b->units[i].count * sizeof *b->rows);
+        b->row_count += b->units[i].count;
     }
 }
 
@@ -257,48 +297,59 @@ static void suite_await(struct undo *u, const struct repo *repo)
 static registry_restored_cb on_restored;
 
 /* Without an index, thousands of files would be too many for one commit. */
-static void rows_restore(struct undo *u, const struct repo *repo)
+static void rows_restore(struct batch *b, const struct repo *repo)
 {
     enum { ROWS_MAX = 500 };
-    const struct unit *unit = &u->batch[u->batch_at];
-    const struct deleted_row *rows = u->rows + u->row_at;
-    unsigned count = u->row_count - u->row_at;
+    struct undo *u = b->undo;
+    const struct unit *unit = &b->units[b->at];
 
+    if (b->row_at == b->row_count)
+        rows_gather(b);
+    const struct deleted_row *rows = b->rows + b->row_at;
+    unsigned count = b->row_count - b->row_at;
     if (!unit->package && count > ROWS_MAX)
         count = ROWS_MAX;
-    u->row_at += count;
+    b->row_at += count;
     if (unit->package && u->way.defers_suite) {
         u->unindexed = arena_grow(&u->req->arena, u->unindexed, u->unindexed_count, sizeof *u->unindexed);
         u->unindexed[u->unindexed_count++] = unit->package;
     }
     if (unit->package)
-        package_restore_listed(u->req, repo, &u->way, unit->package, &unit->index, rows, count, on_restored);
+        package_restore_listed(u->req, repo, &b->way, unit->package, &unit->index, rows, count, on_restored);
     else
-        registry_restore_rows(u->req, repo, &u->way, rows, count, on_restored);
+        registry_restore_rows(u->req, repo, &b->way, rows, count, on_restored);
 }
 
-/* Gathers more rows if necessary. False: the step has nothing more to restore. */
-static bool rows_are_ready(struct undo *u)
+/* The last call can end the request, so nothing is read after it. */
+static void batches_restore(struct undo *u, const struct repo *repo, struct batch *batches, unsigned count)
 {
-    if (u->row_at < u->row_count)
-        return true;
-    if (u->batch_at == u->batch_count)
-        batch_gather(u);
-    if (u->batch_count > 0)
-        rows_gather(u);
-    return u->batch_count > 0;
+    u->running = count;
+    for (unsigned i = 0; i < count; i++)
+        rows_restore(&batches[i], repo);
+}
+
+/* The first batch of the round that has versions left, or NULL. */
+static struct batch *batch_unfinished(struct undo *u)
+{
+    for (unsigned i = 0; i < u->round_count; i++)
+        if (u->round[i].at < u->round[i].count)
+            return &u->round[i];
+    return NULL;
 }
 
 static void undo_continue(struct undo *u)
 {
     const struct repo *repo = repo_ref_get(worker_of(u->req)->registry, &u->repo);
+    struct batch *unfinished = batch_unfinished(u);
 
     if (!repo) {
         u->done(u->req, ERR_NOT_FOUND, &(struct why){ "the repository no longer exists" }, &u->result);
         return;
     }
-    if (u->err == OK && rows_are_ready(u))
-        rows_restore(u, repo);
+    if (u->err == OK && unfinished)
+        batches_restore(u, repo, unfinished, 1);
+    else if (u->err == OK && round_gather(u))
+        batches_restore(u, repo, u->round, u->round_count);
     else if (u->unindexed_count > 0)
         suite_await(u, repo);
     else if (u->err != OK)
@@ -313,24 +364,27 @@ static bool is_obstacle(enum err e)
     return e == ERR_CONFLICT || e == ERR_NOT_FOUND || e == ERR_GONE || e == ERR_DIGEST_MISMATCH;
 }
 
+/* An obstacle is final only for a version that was tried alone. Images share their parts, so one can seem to
+ * lack a part that another is just restoring. */
 static void on_restored(struct http_request *req, enum err e, const struct why *why,
                         const struct restored *ret)
 {
-    struct undo *u = container_of(ret->way, struct undo, way);
-    bool is_single = u->goes_singly || u->batch_count == 1;
+    struct batch *b = container_of(ret->way, struct batch, way);
+    struct undo *u = b->undo;
 
-    if (e != OK && !is_obstacle(e)) {
+    if (is_obstacle(e)) {
+        if (b->goes_singly || (b->count == 1 && u->round_count == 1))
+            b->units[b->at++].report->obstacle = arena_strdup(&req->arena, why_text(why, e));
+        b->row_at = b->row_count;
+        b->goes_singly = true;
+    } else if (e != OK) {
         u->err = e;
         u->why = why ? *why : (struct why){ "" };
-    } else if (e != OK) { /* A single version is skipped. A batch is tried again, one version at a time. */
-        u->row_at = u->row_count;
-        u->goes_singly = true;
-        if (is_single)
-            u->batch[u->batch_at++].report->obstacle = arena_strdup(&req->arena, why_text(why, e));
-    } else if (u->row_at == u->row_count) {
-        u->batch_at = is_single ? u->batch_at + 1 : u->batch_count;
+    } else if (b->row_at == b->row_count) {
+        b->at = b->goes_singly ? b->at + 1 : b->count;
     }
-    undo_continue(u);
+    if (--u->running == 0)
+        undo_continue(u);
 }
 
 void deletion_undo(struct http_request *req, const struct repo *repo, const struct undo_order *order,
@@ -355,7 +409,6 @@ void deletion_undo(struct http_request *req, const struct repo *repo, const stru
         .result = { .versions = arena_alloc(a, PAGE_FILES * sizeof *u->result.versions),
                     .next = order->from },
         .page = arena_alloc(a, PAGE_FILES * sizeof *u->page),
-        .batch = arena_alloc(a, COMMIT_FILES * sizeof *u->batch),
     };
     u->page_count = deletion_files(u->reader, a, u->deletion_id, order->from.after_id,
                                    !type_has_parts(repo->type), PAGE_FILES, u->page);

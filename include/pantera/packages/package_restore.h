@@ -34,7 +34,7 @@ void upload_restore(struct upload *u, const char *path);
 void package_restore(struct http_request *req, const struct repo *repo, const char *path,
                      const struct restore_way *way, registry_restored_cb *done);
 /* Restores files of one package with the releases that `document`, the kept copy of its index, has for them.
- * The arguments must live as long as the request. */
+ * The arguments must live as long as the request, which can have several such calls under way. */
 void package_restore_listed(struct http_request *req, const struct repo *repo, const struct restore_way *way,
                             const char *package, const struct deleted_row *document,
                             const struct deleted_row *rows, unsigned count, registry_restored_cb *done);

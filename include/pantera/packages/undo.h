@@ -38,10 +38,10 @@ struct undo_result {
     struct undo_position next;
 };
 
-/* An error, such as a full quota, ends the step. The versions before it stay restored. */
+/* An error, such as a full quota, ends the step. What has come back until then stays restored. */
 typedef void undo_done_cb(struct http_request *req, enum err e, const struct why *why,
                           const struct undo_result *result);
-/* Calls `done` once, unless the client disconnects. The request owns the result. Uses req->context. */
+/* Calls `done` once, unless the client disconnects. The request owns the result. */
 void deletion_undo(struct http_request *req, const struct repo *repo, const struct undo_order *order,
                    undo_done_cb *done);
 

@@ -47,7 +47,8 @@ struct image_plan {
 
 struct image_restore {
     struct request_task task; /* the work continues if the client is gone */
-    registry_done_cb *done;
+    commit_cb *done;
+    void *arg;
     struct deleted_choice choice;
     bool is_dry_run;
     json_t *named;   /* paths */
@@ -61,13 +62,14 @@ static void next_image(struct image_restore *r);
 static void restore_end(struct image_restore *r, enum err e, const struct why *why)
 {
     struct http_request *req = r->task.req;
-    registry_done_cb *done = r->done;
+    commit_cb *done = r->done;
+    void *arg = r->arg;
     struct why text = why ? *why : (struct why){ "" };
 
     arena_release(&r->plan.arena);
     task_free(&r->task);
     if (req)
-        done(req, e, &text);
+        done(e, &text, arg);
 }
 
 /* --- the plan --- */
@@ -374,12 +376,13 @@ static void next_image(struct image_restore *r)
 }
 
 void oci_restore(struct http_request *req, const struct repo *repo, const struct restore_way *way,
-                 const struct deleted_row *rows, unsigned count, registry_done_cb *done)
+                 const struct deleted_row *rows, unsigned count, commit_cb *done, void *arg)
 {
     struct image_restore *r = task_new(sizeof *r, req, repo);
 
     arena_init(&r->plan.arena);
     r->done = done;
+    r->arg = arg;
     r->choice = way->choice;
     r->is_dry_run = way->is_dry_run;
     r->named = json_in(&r->task.arena, json_array());

@@ -50,7 +50,8 @@ struct publication {
     struct upload upload;       /* what the format sees */
     const struct publish *kind; /* NULL: a change without a body */
     const struct package_document *document;
-    registry_done_cb *done; /* of a change */
+    commit_cb *done; /* of a change */
+    void *done_arg;
     enum publication_state state;
     struct http_request *req;  /* NULL: the client is gone */
     const json_t *envelope;    /* identifies the caller of a change, which continues without its client */
@@ -113,6 +114,10 @@ enum err verify_run(struct publication *p, int fd, int64_t size, struct why *why
 
 /* companion.c: ends the publication, or enters COMPARE. */
 void companion_verify(struct publication *p);
+
+/* package_change for a request that has several changes under way. `done` is not called if it has ended. */
+struct upload *package_change_with(struct http_request *req, const struct repo *repo, commit_cb *done,
+                                   void *arg);
 
 /* batches.c; `done` gets the publication */
 bool batches_needed(struct publication *p); /* the files that are not written yet fill a batch */

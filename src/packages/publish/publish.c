@@ -268,7 +268,7 @@ void publication_end(struct publication *p, enum err e, const struct why *why)
             p->imported->omitted = arena_strdup(&p->imported->arena, p->upload.omitted);
         imported_end(p->imported, e, &text);
     } else if (p->req && p->done) {
-        p->done(p->req, e, &text);
+        p->done(e, &text, p->done_arg);
     } else if (p->req && e) {
         p->kind->fail(p->req, e, &text);
     } else if (p->req) {
@@ -587,7 +587,8 @@ void package_import(struct imported *m, const struct publish *kind)
     publication_enter(p, INSPECT);
 }
 
-struct upload *package_change(struct http_request *req, const struct repo *repo, registry_done_cb *done)
+struct upload *package_change_with(struct http_request *req, const struct repo *repo, commit_cb *done,
+                                   void *arg)
 {
     struct publication *p = publication_new(worker_of(req), repo, "", NULL);
 
@@ -596,7 +597,27 @@ struct upload *package_change(struct http_request *req, const struct repo *repo,
     p->reach = reach_copy(&p->upload.arena, req->reach);
     p->if_match = if_match_of(req) ? arena_strdup(&p->upload.arena, if_match_of(req)) : NULL;
     p->done = done;
+    p->done_arg = arg;
     return &p->upload;
+}
+
+struct change_caller { /* the request's memory */
+    struct http_request *req;
+    registry_done_cb *done;
+};
+
+static void on_changed(enum err e, const struct why *why, void *arg)
+{
+    const struct change_caller *caller = arg;
+
+    caller->done(caller->req, e, why);
+}
+
+struct upload *package_change(struct http_request *req, const struct repo *repo, registry_done_cb *done)
+{
+    const struct change_caller caller = { req, done };
+
+    return package_change_with(req, repo, on_changed, arena_memdup(&req->arena, &caller, sizeof caller));
 }
 
 void package_change_run(struct upload *u, const struct package_document *document)

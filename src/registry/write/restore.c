@@ -9,7 +9,8 @@
 
 enum { FILES = 200 }; /* of one request */
 
-struct restoring { /* the request's memory; req->context */
+struct restoring { /* the request's memory; during imports, also req->context */
+    struct http_request *req;
     struct repo_ref repo;
     const struct restore_way *way;
     const struct deleted_row *rows;
@@ -18,48 +19,47 @@ struct restoring { /* the request's memory; req->context */
     registry_restored_cb *done;
 };
 
-static void restore_end(struct http_request *req, enum err e, const struct why *why)
+static void restore_end(enum err e, const struct why *why, void *arg)
 {
-    const struct restoring *r = req->context;
+    const struct restoring *r = arg;
 
-    r->done(req, e, why, &r->result);
+    r->done(r->req, e, why, &r->result);
 }
 
 /* --- by row --- */
 
 struct rows_back { /* outlives the request */
     struct http_request *req;
+    struct restoring *restoring;
 };
 
 static void on_rows_back(enum err e, const struct why *why, void *arg)
 {
-    struct rows_back *b = arg;
-    struct http_request *req = b->req;
+    const struct rows_back b = *(struct rows_back *)arg;
 
-    tether_free(b);
-    if (req)
-        restore_end(req, e == ERR_PRECONDITION ? ERR_CONFLICT : e, why);
+    tether_free(arg);
+    if (b.req)
+        restore_end(e == ERR_PRECONDITION ? ERR_CONFLICT : e, why, b.restoring);
 }
 
-static void rows_restore(struct http_request *req, const struct repo *repo)
+static void rows_restore(struct restoring *r, const struct repo *repo)
 {
-    struct restoring *r = req->context;
-
     r->result.files = r->count;
     if (r->way->restore) {
-        r->way->restore(req, repo, r->way, r->rows, r->count, restore_end);
+        r->way->restore(r->req, repo, r->way, r->rows, r->count, restore_end, r);
         return;
     }
     if (r->way->is_dry_run) {
-        restore_end(req, OK, NULL);
+        restore_end(OK, NULL, r);
         return;
     }
-    struct commit *c = commit_new(worker_of(req), repo, req);
+    struct commit *c = commit_new(worker_of(r->req), repo, r->req);
     struct rows_back *b = tether_new(sizeof *b);
     for (unsigned i = 0; i < r->count; i++)
         commit_restore(c, r->rows[i].path);
     commit_restore_from(c, r->way->choice);
-    tether_tie(b, req, &b->req);
+    b->restoring = r;
+    tether_tie(b, r->req, &b->req);
     commit_run(c, on_rows_back, b);
 }
 
@@ -76,7 +76,7 @@ static void on_imported(struct http_request *req, enum err e, const struct why *
     (void)result;
     if (e) {
         fail(&text, e, "cannot restore '%.200s': %.250s", r->rows[r->at - 1].path, why_text(why, e));
-        restore_end(req, e, &text);
+        restore_end(e, &text, r);
         return;
     }
     r->result.files++;
@@ -96,7 +96,7 @@ static void on_adopted(struct stage *s, enum err e, const struct why *why, void 
     if (!req || e) {
         stage_drop(s);
         if (req)
-            restore_end(req, e, why);
+            restore_end(e, why, req->context);
         return;
     }
     const struct restoring *r = req->context;
@@ -139,15 +139,13 @@ static void next_import(struct http_request *req)
     while (repo && r->at < r->count && !is_wanted(req, repo, &r->rows[r->at]))
         r->at++;
     if (!repo || r->at == r->count) {
-        restore_end(req, repo ? OK : ERR_NOT_FOUND, NULL);
+        restore_end(repo ? OK : ERR_NOT_FOUND, NULL, r);
         return;
     }
     row = &r->rows[r->at++];
     if (~row->digests.kinds & r->way->digests) {
-        restore_end(
-            req,
-            fail(&why, ERR_CONFLICT, "'%.200s' is missing a required checksum; upload it again", row->path),
-            &why);
+        fail(&why, ERR_CONFLICT, "'%.200s' is missing a required checksum; upload it again", row->path);
+        restore_end(ERR_CONFLICT, &why, r);
         return;
     }
     a = tether_new(sizeof *a);
@@ -234,18 +232,20 @@ static struct restoring *restoring_begin(struct http_request *req, const struct 
 {
     struct restoring *r = arena_alloc(&req->arena, sizeof *r);
 
-    *r = (struct restoring){
-        .repo = repo_ref_of(repo), .way = way, .rows = rows, .count = count, .result.way = way, .done = done
-    };
-    req->context = r;
+    *r = (struct restoring){ .req = req,
+                             .repo = repo_ref_of(repo),
+                             .way = way,
+                             .rows = rows,
+                             .count = count,
+                             .result.way = way,
+                             .done = done };
     return r;
 }
 
 void registry_restore_rows(struct http_request *req, const struct repo *repo, const struct restore_way *way,
                            const struct deleted_row *rows, unsigned count, registry_restored_cb *done)
 {
-    restoring_begin(req, repo, way, rows, count, done);
-    rows_restore(req, repo);
+    rows_restore(restoring_begin(req, repo, way, rows, count, done), repo);
 }
 
 void registry_restore(struct http_request *req, const struct repo *repo, const char *path,
@@ -259,15 +259,16 @@ void registry_restore(struct http_request *req, const struct repo *repo, const c
     struct why why = { "" };
     enum err e = OK;
 
+    req->context = r;
     r->result.more = count == FILES;
     if (!cluster_current(w->cluster))
         e = ERR_NOT_CURRENT;
     else if (!r->count)
         e = fail(&why, ERR_NOT_FOUND, "no restorable files found at '%.200s'", path);
     if (e)
-        restore_end(req, e, &why);
+        restore_end(e, &why, r);
     else if (way->import)
         next_import(req);
     else
-        rows_restore(req, repo);
+        rows_restore(r, repo);
 }
