@@ -151,16 +151,23 @@ static void signature_tags_add(struct image *image)
 {
     static const char *const endings[] = { "sig", "att" };
     struct arena *a = image->arena;
-    json_t *subjects = json_in(a, json_copy(image->manifests)), *manifest;
+    json_t *tags = json_in(a, json_array()), *found = json_in(a, json_array()), *manifest;
+    struct question *probes = NULL;
     const char *digest;
 
-    json_object_foreach (subjects, digest, manifest)
+    json_object_foreach (image->manifests, digest, manifest)
         for (size_t i = 0; i < sizeof endings / sizeof *endings; i++) {
             const char *tag = arena_printf(a, "sha256-%s.%s", digest + strlen("sha256:"), endings[i]);
-            const char *path = arena_printf(a, "%s/manifests/%s", image->name, tag);
-            if (registry_ask(image->from, a, path, (struct question){ .method = "HEAD" }).status != 404)
-                image_add(image, tag, "");
+            probes = arena_grow(a, probes, json_array_size(tags), sizeof *probes);
+            probes[json_array_size(tags)] =
+                manifest_question(image->from, image, tag, (struct question){ .method = "HEAD" });
+            json_array_append_new(tags, json_string(tag));
         }
+    const struct answer *answers = registry_ask_all(image->from, a, probes, json_array_size(tags));
+    for (size_t i = 0; i < json_array_size(tags); i++)
+        if (answers[i].status != 404)
+            json_array_append(found, json_array_get(tags, i));
+    image_add_all(image, found);
 }
 
 static json_t *sorted_by_key(struct arena *a, const json_t *object)
@@ -178,8 +185,7 @@ static struct image cached_image_read(struct registry_end *from, struct arena *a
 {
     struct image image = image_new(from, a, name);
 
-    for (size_t i = 0; i < json_array_size(references); i++)
-        image_add(&image, json_string_value(json_array_get(references, i)), "");
+    image_add_all(&image, references);
     signature_tags_add(&image);
     /* Reading adds to the cache, which must not make the next export's index look changed. */
     image.tags = sorted_by_key(a, image.tags);

@@ -25,6 +25,12 @@ struct registry_end {
 struct registry_end our_registry(struct cli *cli, const char *repo);
 /* `path` follows the registry's URL. Gets a token if the registry asks for one. */
 struct answer registry_ask(struct registry_end *r, struct arena *a, const char *path, struct question q);
+/* The same in two steps, to send several requests at a time. The responses belong to the arena. */
+struct question registry_question(const struct registry_end *r, struct arena *a, const char *path,
+                                  struct question q);
+struct answer *registry_ask_all(struct registry_end *r, struct arena *a, struct question *list, size_t count);
+/* The header for a download, or NULL. Renews a token that may expire soon. */
+const char *registry_authorization(struct registry_end *r, struct arena *a);
 /* Appends the array `member` of all pages to `to`. Returns NULL, or the error. */
 const char *registry_list_read(struct registry_end *r, struct arena *a, const char *path, const char *member,
                                json_t *to);
@@ -49,10 +55,16 @@ struct image {
 };
 struct image image_new(struct registry_end *from, struct arena *a, const char *name);
 void image_add(struct image *image, const char *reference, const char *type); /* a tag or a digest */
+void image_add_all(struct image *image, const json_t *references);
+/* registry_question for the manifest of a tag or a digest. */
+struct question manifest_question(const struct registry_end *r, const struct image *image,
+                                  const char *reference, struct question q);
 /* The path of a tag or a digest in our management API. */
 const char *image_stored_path(const struct image *image, const char *reference);
 /* Reads all tags, the digests in `untagged`, the platforms of each index, and all referrers. */
 struct image image_read(struct registry_end *from, struct arena *a, const char *name, const json_t *untagged);
+
+/* --- image_push.c --- */
 /* Sends what im->repo lacks: the layers by the import's jobs, then manifests, then tags. It also
  * adds the dates that an earlier import has left out. */
 void image_push(struct import *im, struct image *image);

@@ -10,9 +10,10 @@ import pytest
 
 from backups import put_storage, run_retention
 from command_line import admin_cli
+from deletions import Deletions, delete_repository_for_good
 from drivers import Npm
 from npm_kit import tgz
-from oci import push_image
+from oci import push_image, tags
 from pantera import wait_until
 from slow_bucket import SlowBucket
 
@@ -140,14 +141,74 @@ def test_retention_reads_the_documents_of_several_packages_together(make_node, b
     assert bucket.gate.has_gathered
 
 
+def retain_newest(admin):
+    admin.must("PATCH", "/repositories/libs", {"repo": {"retention": [{"keep_versions": 1}]}})
+    run_retention(admin, [admin.node])
+    admin.must("PATCH", "/repositories/libs", {"repo": {"retention": None}})
+
+
 def test_retention_changes_several_documents_together(make_node, bucket):
     admin = admin_with(make_node, bucket, "npm")
     names = npm_packages(admin, 10)
     bucket.gate, bucket.is_gated = Crowd(CHANGES_AT_ONCE), lambda method, _: method == "PUT"
-    admin.must("PATCH", "/repositories/libs", {"repo": {"retention": [{"keep_versions": 1}]}})
-    run_retention(admin, [admin.node])
+    retain_newest(admin)
     assert [NPM.versions(admin, "libs", name) for name in names] == [{"1.2.0"}] * len(names)
     assert bucket.gate.has_gathered
+
+
+def undo_deletion(admin):
+    admin_cli(admin.node)("deletion", "undo", str(Deletions(admin, "libs").only()))
+
+
+def test_an_undo_restores_several_packages_together(make_node, bucket):
+    admin = admin_with(make_node, bucket, "npm")
+    names = npm_packages(admin, 10)
+    retain_newest(admin)
+    bucket.gate, bucket.is_gated = Crowd(CHANGES_AT_ONCE), lambda method, _: method == "PUT"
+    undo_deletion(admin)
+    assert [NPM.versions(admin, "libs", name) for name in names] == [{"1.0.0", "1.1.0", "1.2.0"}] * len(names)
+    assert bucket.gate.has_gathered
+
+
+def image_builds(admin):
+    """Returns {tag: manifest}. Each image has two tags, and all of them share their configuration."""
+    return {f"{kind}-{n:02}": push_image(admin, "libs/app", f"{kind}-{n:02}", b"layer %d" % n)
+            for n in range(20) for kind in ("build", "commit")}
+
+
+def pulled(admin, repo):
+    return {tag: admin.get(f"/v2/{repo}/app/manifests/{tag}").body for tag in tags(admin, f"{repo}/app")}
+
+
+def gate_manifests(bucket, gated_method):
+    bucket.gate = Crowd(QUESTIONS_AT_ONCE // 2)  # Two tags can share the read of their manifest.
+    bucket.is_gated = lambda method, key: (
+        method == gated_method and b"schemaVersion" in bucket.objects.get(key, b""))
+
+
+def test_an_undo_restores_several_images_together(make_node, bucket):
+    admin = admin_with(make_node, bucket, "docker")
+    images = image_builds(admin)
+    admin.must("DELETE", "/repositories/libs/packages", {"path": "app"})
+    gate_manifests(bucket, "GET")
+    undo_deletion(admin)
+    assert bucket.gate.has_gathered
+    assert pulled(admin, "libs") == images
+
+
+def test_an_export_and_an_import_copy_several_manifests_together(make_node, bucket, tmp_path):
+    admin = admin_with(make_node, bucket, "docker")
+    admin.must("PUT", "/repositories/copy", {"repo": {"type": "docker", "storage": "bucket"}})
+    images, cli = image_builds(admin), admin_cli(admin.node)
+    cli.variables["PANTERA_REPO_URL"] = f"http://127.0.0.1:{admin.node.port}"
+    gate_manifests(bucket, "GET")
+    cli("export", "libs", str(tmp_path / "out"))
+    assert bucket.gate.has_gathered
+    delete_repository_for_good(admin, "libs")  # or the import would find the manifests in the bucket
+    gate_manifests(bucket, "PUT")
+    cli("import", str(tmp_path / "out"), "copy")
+    assert bucket.gate.has_gathered
+    assert pulled(admin, "copy") == images
 
 
 def test_an_export_downloads_several_files_together(make_node, bucket, tmp_path):
