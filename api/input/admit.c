@@ -109,6 +109,7 @@ static const struct admission {
     { read_only_delete, admits_repository },
     { copy_post, admits_reader },
     { properties_patch, admits_writer },
+    { receipts_patch, admits_writer },
     { artifacts_delete, admits_deleter },
     { packages_delete, admits_deleter },
     { restore_files_post, admits_restorer },

@@ -17,6 +17,7 @@ import cases_operation  # noqa: F401
 import cases_pages  # noqa: F401
 import cases_pypi  # noqa: F401
 import cases_promotion  # noqa: F401
+import cases_receipts  # noqa: F401
 import cases_quickstart  # noqa: F401
 import cases_resources  # noqa: F401
 import cases_trust  # noqa: F401

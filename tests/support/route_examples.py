@@ -601,6 +601,7 @@ EXAMPLES = {
     "copy_post": lambda s: Example({"to": s.repo, "path": "dir/f", "to_path": "copy"}),
     "properties_show": FILE,
     "properties_patch": Example({"set": {"team": ["sales"]}}, FILE.query),
+    "receipts_patch": Example({"receipts": {"a" * 64: {"sha256": "b" * 64, "exported_ms": 1}}}),
     "artifacts_put": Example(b"new", "path=new"),
     "components_post": Example(
         b'--b\r\nContent-Disposition: form-data; name="raw.asset1"; filename="f"\r\n\r\nx\r\n--b--\r\n',

@@ -9,5 +9,6 @@
  * it, and neither search nor the audit log shows it. */
 #define IMPORT_RECEIPT_FOLDER ".pantera-receipts/"
 #define IMPORT_RECEIPT_TYPE "receipt" /* its X-Pantera-Repo-Type */
+enum { RECEIPTS_AT_ONCE = 100 };      /* in one request to the API */
 
 #endif

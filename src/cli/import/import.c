@@ -19,7 +19,7 @@
 #include "src/cli/migrate/images.h"
 #include "src/cli/migrate/export_intake.h"
 
-enum { JOBS = 8, TICK_MS = 100 };
+enum { DOWNLOAD_JOBS = 8, TICK_MS = 100 };
 
 /* --- the target --- */
 
@@ -86,7 +86,7 @@ static bool jobs_of(struct cli *cli, struct import *im)
 {
     const char *text = cli_option(cli, "jobs");
     char *end;
-    long n = text ? strtol(text, &end, 10) : JOBS;
+    long n = text ? strtol(text, &end, 10) : DOWNLOAD_JOBS;
     if (n < 1 || n > IMPORT_JOBS || (text && *end)) {
         cli_say("--jobs must be a number from 1 to %d", IMPORT_JOBS);
         return false;
@@ -351,6 +351,9 @@ int cli_import(struct cli *cli, int argc, char **argv)
     if (!code) {
         const char *local_origin = im->intake ? IMPORT_ORIGIN_EXPORT : "folder";
         im->origin = source->remote ? argv[0] : local_origin;
+        /* No other server must be spared, and uploads that arrive together share a commit. */
+        if (!source->remote && !cli_option(cli, "jobs"))
+            im->job_count = IMPORT_JOBS;
         if (strcmp(im->type, "docker") == 0 && !source->remote)
             layouts_import(im, source);
         else

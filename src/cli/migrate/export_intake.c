@@ -446,6 +446,11 @@ bool export_intake_begin(struct import *im, const char *folder)
     const json_t *list = export_list_read(im->cli, folder);
     if (!list)
         return false;
+    if (!receipts_are_supported(im, a)) {
+        cli_say("this server is older than the command, which therefore cannot keep the exports in order; "
+                "import with the `pantera` of the server's release");
+        return false;
+    }
     im->intake = arena_alloc(a, sizeof *im->intake);
     *im->intake =
         (struct export_intake){ .im = im,

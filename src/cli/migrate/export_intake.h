@@ -10,7 +10,7 @@
 #include "src/cli/migrate/images.h"
 
 /* Sets im->intake if `folder` has a list, and counts each damaged or missing file as failed. Prints the error
- * and returns false if the list itself is damaged. */
+ * and returns false if the list itself is damaged, or the server has no receipts. */
 bool export_intake_begin(struct import *im, const char *folder);
 /* Writes the receipts of everything that has arrived. */
 void export_intake_finish(struct export_intake *in);

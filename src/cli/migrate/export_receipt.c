@@ -1,46 +1,48 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads and writes receipts. The label's version is the time of the export, because the API rounds dates. */
+/* Reads and writes receipts, many in each request. The server knows a receipt by the SHA-256 of its name. */
 #include "src/cli/migrate/export_receipt.h"
 
-#include <stdlib.h>
+#include <string.h>
 
 #include "pantera/base/export_names.h"
-#include "pantera/base/ids.h"
-#include "pantera/base/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
 #include "src/cli/migrate/export.h"
 
-static const char *receipt_path(struct arena *a, const char *name)
+static size_t request_size(size_t remaining)
 {
-    return arena_printf(a, IMPORT_RECEIPT_FOLDER "%s", text_sha256(a, name));
+    return remaining < RECEIPTS_AT_ONCE ? remaining : RECEIPTS_AT_ONCE;
 }
 
-static struct question reading_of(const struct import *im, struct arena *a, const struct receipt *receipt)
+static const char *receipts_path(const struct import *im, struct arena *a)
 {
-    const char *url = arena_printf(a, "%s/api/v1/repositories/%s/artifact?path=%s", im->cli->url, im->repo,
-                                   receipt_path(a, receipt->name));
-
-    return (struct question){ .url = url, .ours = true };
+    return arena_printf(a, "/repositories/%s/receipts", im->repo);
 }
 
-static const char *round_read(struct import *im, struct arena *a, struct receipt *list, size_t count)
+bool receipts_are_supported(struct import *im, struct arena *a)
 {
-    struct question questions[QUESTIONS_AT_ONCE];
-    struct answer answers[QUESTIONS_AT_ONCE];
-    const char *error = NULL;
+    struct answer got = api_ask(im->cli, a, NULL, receipts_path(im, a), NULL);
+
+    return got.status != 404 || !strstr(got.body, "no such endpoint");
+}
+
+static const char *some_read(struct import *im, struct arena *a, struct receipt *list, size_t count)
+{
     struct arena scratch;
 
     arena_init(&scratch);
+    struct strbuf path = strbuf_in(&scratch);
+    strbuf_printf(&path, "%s?keys=", receipts_path(im, &scratch));
     for (size_t i = 0; i < count; i++)
-        questions[i] = reading_of(im, &scratch, &list[i]);
-    ask_together(im->cli, &scratch, questions, count, answers);
+        strbuf_printf(&path, "%s%s", i ? "," : "", text_sha256(&scratch, list[i].name));
+    struct answer got = api_ask(im->cli, &scratch, NULL, path.text, NULL);
+    const json_t *found = json_object_get(answer_json(&scratch, &got), "receipts");
     for (size_t i = 0; i < count; i++) {
-        const json_t *label = answer_json(&scratch, &answers[i]);
-        list[i].sha256 =
-            arena_strdup_or_null(a, json_string_at(json_object_get(label, "checksums"), "sha256"));
-        list[i].exported_ms = strtoll(json_get_text(json_object_get(label, "imported"), "version"), NULL, 10);
-        if (!label && answers[i].status != 404 && !error)
-            error = arena_strdup(a, answer_error(&scratch, &answers[i]));
+        const json_t *receipt = json_object_get(found, text_sha256(&scratch, list[i].name));
+        list[i].sha256 = arena_strdup_or_null(a, json_string_at(receipt, "sha256"));
+        list[i].exported_ms = json_integer_value(json_object_get(receipt, "exported_ms"));
     }
+    const char *error = found ? NULL : arena_strdup(a, answer_error(&scratch, &got));
     arena_release(&scratch);
     return error;
 }
@@ -49,47 +51,24 @@ const char *receipts_read(struct import *im, struct arena *a, struct receipt *li
 {
     const char *error = NULL;
 
-    for (size_t first = 0; first < count && !error; first += QUESTIONS_AT_ONCE)
-        error = round_read(im, a, list + first, round_size(count - first));
+    for (size_t first = 0; first < count && !error; first += RECEIPTS_AT_ONCE)
+        error = some_read(im, a, list + first, request_size(count - first));
     return error;
 }
 
-static struct question writing_of(const struct import *im, struct arena *a, const struct receipt *receipt)
+static const char *some_write(struct import *im, struct arena *a, const struct receipt *list, size_t count)
 {
-    char key[37];
-
-    random_uuid(key);
-    const char *const headers[] = {
-        arena_printf(a, "X-Pantera-Repo-Type: %s", IMPORT_RECEIPT_TYPE),
-        "X-Pantera-Metadata-Only: true",
-        arena_printf(a, "X-Pantera-Idempotency-Key: %s", key),
-        arena_printf(a, "X-Pantera-Checksum-Sha256: %s", receipt->sha256),
-        arena_printf(a, "X-Pantera-Artifact-Version: %lld", (long long)receipt->exported_ms),
-        NULL,
-    };
-    return (struct question){
-        .method = "PUT",
-        .url = arena_printf(a, "%s/.import/%s/%s", im->repo_url, im->repo, receipt_path(a, receipt->name)),
-        .ours = true,
-        .more_headers = arena_memdup(a, headers, sizeof headers),
-        .body = "",
-    };
-}
-
-static const char *round_write(struct import *im, struct arena *a, const struct receipt *list, size_t count)
-{
-    struct question questions[QUESTIONS_AT_ONCE];
-    struct answer answers[QUESTIONS_AT_ONCE];
-    const char *error = NULL;
+    json_t *receipts = json_object();
     struct arena scratch;
 
     arena_init(&scratch);
     for (size_t i = 0; i < count; i++)
-        questions[i] = writing_of(im, &scratch, &list[i]);
-    ask_together(im->cli, &scratch, questions, count, answers);
-    for (size_t i = 0; i < count && !error; i++)
-        if (answers[i].status != 200 && answers[i].status != 201)
-            error = arena_strdup(a, answer_error(&scratch, &answers[i]));
+        json_object_set_new(receipts, text_sha256(&scratch, list[i].name),
+                            json_pack("{s:s, s:I}", "sha256", list[i].sha256, "exported_ms",
+                                      (json_int_t)list[i].exported_ms));
+    struct answer got = api_ask(im->cli, &scratch, "PATCH", receipts_path(im, &scratch),
+                                json_pack("{s:o}", "receipts", receipts));
+    const char *error = got.status == 204 ? NULL : arena_strdup(a, answer_error(&scratch, &got));
     arena_release(&scratch);
     return error;
 }
@@ -98,7 +77,7 @@ const char *receipts_write(struct import *im, struct arena *a, const struct rece
 {
     const char *error = NULL;
 
-    for (size_t first = 0; first < count && !error; first += QUESTIONS_AT_ONCE)
-        error = round_write(im, a, list + first, round_size(count - first));
+    for (size_t first = 0; first < count && !error; first += RECEIPTS_AT_ONCE)
+        error = some_write(im, a, list + first, request_size(count - first));
     return error;
 }

@@ -266,6 +266,8 @@ enum err op_import_put(struct txn *t, const json_t *args, json_t **ret_result, s
         return already(t, args, ret_result, why);
     if (metadata_only) {
         e = metadata_put(t, args, ret_result, why);
+        if (e == OK && import_path_is_receipt(arg_text(args, "path")))
+            return OK; /* Repeating it does no harm, so its key need not be kept. */
     } else {
         e = artifact_put_from(t, args, origin_parse(session), ret_result, why);
         if (!e)

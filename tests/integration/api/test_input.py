@@ -142,7 +142,7 @@ def test_wrong_input_is_named_and_changes_nothing(server, document, route):
 READABLE = {route.pattern for route in ROUTES if route.method == "GET"}
 # Their GET returns something other than the document that they write, such as a preview or a list.
 NOT_A_DOCUMENT = ("artifacts_put", "devices_put", "properties_patch", "read_only_put", "repositories_move",
-                  "scans_put")
+                  "scans_put", "receipts_patch")
 
 
 @pytest.mark.parametrize("route", [

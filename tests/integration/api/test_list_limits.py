@@ -129,6 +129,7 @@ WITHOUT_LIMITS = {
         cluster_view_get jobs_get backups_continuous_get health_get metrics_get openapi_get
         repositories_get repository_types_get presets_get deletions_get artifacts_get artifacts_pull
         artifacts_setup artifacts_download artifacts_download_direct properties_show explain_get
+        receipts_get
         search_stats_show storages_get repo_storages_get service_accounts_get trust_rules_get webhooks_get
         audit_verify_get auth_redirect_get providers_get mfa_status_get dialect_not_here artifactory_ping
         artifactory_version artifactory_repositories_get denia_healthz denia_me denia_node
