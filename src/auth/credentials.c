@@ -124,8 +124,9 @@ static const char *key_of_segment(struct arena *a, const char *text, size_t leng
 /* The length of the token that begins at `at`, or 0. Digits without a prefix are more often a digest. */
 static size_t token_length(const char *at, bool follows_prefix)
 {
-    if (strncmp(at, TOKEN_START, strlen(TOKEN_START)) == 0 ||
-        strncasecmp(at, HEX_START, strlen(HEX_START)) == 0)
+    /* This runs for each byte of the access log's paths, so it compares the first one without a call. */
+    if ((*at == *TOKEN_START && strncmp(at, TOKEN_START, strlen(TOKEN_START)) == 0) ||
+        (*at == *HEX_START && strncasecmp(at, HEX_START, strlen(HEX_START)) == 0))
         return strcspn(at, "/ '\"");
     if (follows_prefix && strspn(at, "0123456789abcdef") == SECRET_DIGITS)
         return SECRET_DIGITS;

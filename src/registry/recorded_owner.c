@@ -82,7 +82,7 @@ struct unwritten_owner {
 };
 
 /* The key begins with a slash, so that it differs from the paths in the same cache. */
-static struct cache_key unwritten_key(struct arena *a, int64_t group_id, const struct owned_release *release)
+static struct cache_key release_key(struct arena *a, int64_t group_id, const struct owned_release *release)
 {
     return cache_key_of_text(
         group_id, arena_printf(a, "/%s %s %s", release->package, release->version, release->path_prefix));
@@ -112,25 +112,61 @@ static bool may_own(const struct members *members, unsigned position)
     return position < members->count && members->list[position].standing != STANDING_STAND_IN;
 }
 
-/* members->count: no member has a row. */
+/* members->count: none of them is one of the owners. */
+static unsigned first_owner_position(const struct members *members, const struct release_owners *owners)
+{
+    unsigned first = members->count;
+
+    for (unsigned i = 0; i < owners->count; i++) {
+        unsigned position = members_position(members, owners->ids[i]);
+        if (position < first && members->list[position].proxy && may_own(members, position))
+            first = position;
+    }
+    return first;
+}
+
 static unsigned release_owner_position(struct meta_reader *r, int64_t group_id, const struct members *members,
                                        const struct owned_release *release)
 {
-    for (unsigned i = 0; i < members->count; i++)
-        if (members->list[i].proxy && may_own(members, i) &&
-            member_owns_release(r, group_id, members->list[i].id, release))
-            return i;
-    return members->count;
+    const struct release_owners owners = release_owners_get(r, group_id, release);
+
+    return first_owner_position(members, &owners);
+}
+
+struct cached_release_owners {
+    uint64_t stamp; /* The entry is valid until any owner in the group changes. */
+    struct release_owners rows;
+};
+
+/* Builds request many files that do not exist, and each of those requests asks this. The key has the negative
+ * id, so that it differs from that of an unwritten owner. */
+static struct release_owners release_owners_load(struct registry *r, int64_t group_id,
+                                                 struct cache_key of_release,
+                                                 const struct owned_release *release)
+{
+    struct cache_key key = cache_key_of(-group_id, of_release.data, of_release.size);
+    uint64_t stamp = gen_get(GEN_CLAIM, gen_artifact_hash(group_id, ""));
+    struct cached_release_owners owners;
+
+    if (shared_cache_get(CACHE_FILE_OWNERS, key, &owners, sizeof owners) && owners.stamp == stamp)
+        return owners.rows;
+    owners =
+        (struct cached_release_owners){ stamp, release_owners_get(r->worker->reader, group_id, release) };
+    size_t unused_bytes = (RELEASE_OWNERS_MAX - owners.rows.count) * sizeof *owners.rows.ids;
+    shared_cache_put(CACHE_FILE_OWNERS, key, &owners, sizeof owners - unused_bytes);
+    return owners.rows;
 }
 
 struct version_owner owner_of_release(struct registry *r, struct arena *a, const struct repo *group,
                                       const struct members *members, const struct served_file *file)
 {
     const struct owned_release release = release_of(a, group, file);
-    unsigned position = release_owner_position(r->worker->reader, group->id, members, &release);
+    const struct cache_key key = release_key(a, group->id, &release);
+    const struct release_owners owners = release_owners_load(r, group->id, key, &release);
+    unsigned position = first_owner_position(members, &owners);
 
     if (position == members->count)
-        position = members_position(members, unwritten_owner_get(unwritten_key(a, group->id, &release)));
+        position = members_position(members, unwritten_owner_get(key));
     return (struct version_owner){ .is_known = may_own(members, position), .position = position };
 }
 
@@ -244,7 +280,7 @@ void owner_record(struct http_request *req, const struct repo_ref *repo, const s
     shared_cache_put(CACHE_FILE_OWNERS, cache_key_of_text(group->id, file->path), &known, sizeof known);
 
     const struct owned_release release = release_of(a, group, file);
-    unwritten_owner_note(unwritten_key(a, group->id, &release), member->id);
+    unwritten_owner_note(release_key(a, group->id, &release), member->id);
     if (write_count >= WRITES_MAX || w->registry->closing)
         return;
     json_t *args = json_pack("{s:I, s:s, s:I, s:s, s:s, s:I}", "repo_id", (json_int_t)group->id, "path",

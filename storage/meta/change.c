@@ -226,6 +226,8 @@ static void hold(struct meta *m, const struct watched *w, sqlite3_changeset_iter
     }
     if (op == SQLITE_DELETE && (strcmp(w->table, "file_owner") == 0 || strcmp(w->table, "name_source") == 0))
         gen_hold(&m->held, GEN_PURGE, (uint64_t)sqlite3_value_int64(first));
+    if (strcmp(w->table, "file_owner") == 0)
+        gen_hold(&m->held, GEN_CLAIM, gen_artifact_hash(sqlite3_value_int64(first), ""));
     if (op == SQLITE_DELETE && strcmp(w->table, "adoption") == 0) /* group.is_adopting */
         gen_hold(&m->held, GEN_REPO, 0);
     if (w->kind == GEN_UPSTREAM && op != SQLITE_DELETE)

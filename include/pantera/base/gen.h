@@ -21,7 +21,7 @@ enum gen_kind {
     GEN_ARTIFACT, /* gen_artifact_hash(repo, path)  the artifact at a path */
     GEN_BLOB,     /* 0                              an object was found to be bad, or was replaced */
     GEN_UPSTREAM, /* as GEN_ARTIFACT                what a proxy knows about the path */
-    GEN_CLAIM,    /* as GEN_ARTIFACT                which node fetches the path; which member owns it */
+    GEN_CLAIM,    /* as GEN_ARTIFACT                which node fetches the path; who owns it; "": any path */
     GEN_PURGE,    /* the repository's id            a purge; a proxy forgot a miss, or a group an owner */
     GEN_COOLDOWN, /* gen_artifact_hash(repo, key)   blocks and decisions of a package; "": of any package */
     GEN_QUEUE,    /* the repository's id            packages that its indexes do not show yet */

@@ -32,13 +32,32 @@ struct file_owner file_owner_get(struct meta_reader *r, int64_t group_id, const 
     return owner;
 }
 
-bool member_owns_release(struct meta_reader *r, int64_t group_id, int64_t member_id,
-                         const struct owned_release *release)
+static bool member_owns_release(struct meta_reader *r, int64_t group_id, int64_t member_id,
+                                const struct owned_release *release)
 {
     return sql_exists(r,
                       "SELECT 1 FROM file_owner " BY_VERSION "WHERE group_id = ?1 AND package = ?2 "
                       "AND version = ?3 AND member_id = ?4 AND path >= ?5 AND path < ?5 || char(1114111)",
                       group_id, release->package, release->version, member_id, release->path_prefix);
+}
+
+/* Goes from member to member, because a snapshot can have thousands of rows. */
+struct release_owners release_owners_get(struct meta_reader *r, int64_t group_id,
+                                         const struct owned_release *release)
+{
+    struct release_owners owners = { 0 };
+
+    for (int64_t id = 0; owners.count < RELEASE_OWNERS_MAX;) {
+        id = sql_number(r,
+                        "SELECT member_id FROM file_owner " BY_VERSION "WHERE group_id = ? AND package = ? "
+                        "AND version = ? AND member_id > ? ORDER BY member_id LIMIT 1",
+                        group_id, release->package, release->version, id);
+        if (id == 0)
+            break;
+        if (!*release->path_prefix || member_owns_release(r, group_id, id, release))
+            owners.ids[owners.count++] = id;
+    }
+    return owners;
 }
 
 bool member_owns_package(struct meta_reader *r, int64_t group_id, int64_t member_id, const char *package)

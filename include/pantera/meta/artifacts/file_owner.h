@@ -21,8 +21,13 @@ struct owned_release {
     const char *package, *version;
     const char *path_prefix; /* of one build's files; "": the whole version */
 };
-bool member_owns_release(struct meta_reader *r, int64_t group_id, int64_t member_id,
-                         const struct owned_release *release);
+enum { RELEASE_OWNERS_MAX = 64 };
+struct release_owners { /* the members from which a group has served files of one release; usually one */
+    unsigned count;
+    int64_t ids[RELEASE_OWNERS_MAX];
+};
+struct release_owners release_owners_get(struct meta_reader *r, int64_t group_id,
+                                         const struct owned_release *release);
 bool member_owns_package(struct meta_reader *r, int64_t group_id, int64_t member_id, const char *package);
 /* True if the group has served anything. */
 bool file_owners_exist(struct meta_reader *r, int64_t group_id);
