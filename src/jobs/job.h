@@ -111,19 +111,20 @@ void transfer_start(struct transfer *t, struct loop *loop);                /* on
 enum err transfer_run(struct job *j, struct transfer *t, struct why *why); /* waits */
 
 /* Several transfers at a time. Each archived source becomes a warning of the job. */
-enum { TRANSFERS = 16 };
+enum { TRANSFERS = 16, SMALL_TRANSFERS = 64 };
 struct transfers {
     struct job *job;
     /* Called for each transfer that has ended. An error that it returns ends all of them. */
     enum err (*ended)(struct transfers *all, const struct transfer *t, enum err e, struct why *why);
     void *arg;
+    bool is_next_small; /* It needs little memory, so it can be one of SMALL_TRANSFERS. */
     /* private */
     struct slot {
         struct transfer transfer;
         struct transfers *all;
         unsigned char expected[32];
         bool busy;
-    } slots[TRANSFERS];
+    } slots[SMALL_TRANSFERS];
     volatile bool moved;
     enum err err;
     struct why why;

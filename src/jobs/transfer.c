@@ -281,7 +281,9 @@ static void on_slot_done(struct transfer *t, enum err e, const struct why *why)
 
 static struct slot *free_slot(struct transfers *all)
 {
-    for (unsigned i = 0; i < TRANSFERS; i++)
+    unsigned usable = all->is_next_small ? SMALL_TRANSFERS : TRANSFERS;
+
+    for (unsigned i = 0; i < usable; i++)
         if (!all->slots[i].busy)
             return &all->slots[i];
     return NULL;
@@ -322,7 +324,7 @@ enum err transfers_add(struct transfers *all, const struct transfer *t, struct w
 
 enum err transfers_end(struct transfers *all, struct why *why)
 {
-    for (unsigned i = 0; i < TRANSFERS; i++)
+    for (unsigned i = 0; i < SMALL_TRANSFERS; i++)
         while (all->slots[i].busy)
             wait_for_one(all);
     return result(all, why);

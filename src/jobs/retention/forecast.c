@@ -16,6 +16,7 @@ void judge_expect(struct judge *j, const char *const *packages, unsigned count)
     f->count = count;
     f->taken = 0;
     json_array_clear(f->paths);
+    json_object_clear(f->unselected);
 }
 
 static void linking_files_add(const struct judge *j, const struct verdict *v, json_t *paths)
@@ -40,13 +41,22 @@ static void package_predict(struct judge *j, struct forecast *f)
     f->taken = 0;
     json_array_clear(f->paths);
     trial_evaluate(&t);
+    bool is_selected = false;
     for (const struct verdict *v = t.all.list; v < t.all.list + t.all.count; v++) {
+        is_selected = is_selected || v->goes || v->spared;
         if (v->goes && j->model->linking)
             linking_files_add(j, v, f->paths);
         else if (v->goes && has_document && json_array_size(f->paths) == 0)
             json_array_append_new(f->paths, json_string(j->model->path(&a, t.package)));
     }
+    if (!is_selected)
+        json_object_set_new_nocheck(f->unselected, t.package, json_null());
     arena_release(&a);
+}
+
+bool judge_found_unselected(const struct judge *j, const char *package)
+{
+    return json_object_get(j->forecast.unselected, package) != NULL;
 }
 
 const char *judge_predict(struct judge *j, struct arena *a)

@@ -21,6 +21,7 @@ void judge_init(struct judge *j, struct job *job, const struct retention *rules,
     j->doomed = json_in(&j->arena, json_object());
     j->recent_links = json_in(&j->arena, json_object());
     j->forecast.paths = json_in(&j->arena, json_array());
+    j->forecast.unselected = json_in(&j->arena, json_object());
     j->documents = json_in(&j->arena, json_object());
     j->arrivals = json_in(&j->arena, json_object());
     j->arrivals_serial = retention_serial(job->worker.reader);

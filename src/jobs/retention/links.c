@@ -174,7 +174,7 @@ static void batch_fill_ahead(struct batch *b)
     struct artifact_row row;
     const char *path;
 
-    while (b->count < TRANSFERS && (path = judge_predict(b->judge, b->arena))) {
+    while (b->count < SMALL_TRANSFERS && (path = judge_predict(b->judge, b->arena))) {
         if (strcmp(path, b->files[0].read.path) == 0 || !judge_file_get(b->judge, b->arena, path, &row))
             continue;
         struct linking_file file = linking_file_of(b->judge, b->arena, path, &row);

@@ -260,6 +260,10 @@ static void package_add(struct preview *p, struct judge *judge, const char *pack
     struct why why = { "" };
     struct arena a;
 
+    if (!p->all_kept && !judge_has_parts(judge) && judge_found_unselected(judge, package)) {
+        freed_note_package(&p->freed, &(struct verdicts){ 0 }, &(struct parts_plan){ .package = package });
+        return;
+    }
     arena_init(&a);
     (void)verdicts_of(judge, &a, package, &all, &why); /* the verdicts show a doubt as their reason */
     if (parts_plan_make(&plan, judge, &a, package, &all, &why) != OK)

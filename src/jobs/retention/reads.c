@@ -7,6 +7,7 @@
 
 #include "pantera/base/limits.h"
 
+#define SMALL_FILE KIB(256)
 #define LARGE_FILE MIB(4) /* To limit memory, only one such file is read at a time. */
 
 struct reads {
@@ -72,6 +73,7 @@ enum err reads_add(struct reads *all, struct stored_read *file, struct why *why)
     t.to_fd = memory_file(why);
     if (t.to_fd < 0)
         return read_fail(file->path, ERR_IO, why);
+    all->transfers.is_next_small = file->size <= (int64_t)SMALL_FILE;
     e = transfers_add(&all->transfers, &t, why);
     if (e != OK)
         close(t.to_fd);

@@ -162,12 +162,23 @@ static void builds_evaluate(struct trial *t, unsigned version)
 
 /* --- entrances --- */
 
+/* The many small queries share a transaction, unless the format has to wait for a manifest in between. */
+static void versions_collect(struct trial *t)
+{
+    struct meta_reader *reader = t->judge->job->worker.reader;
+    const struct format *format = t->judge->format;
+
+    meta_reader_share(reader, !format || !format->needs);
+    t->serial = retention_serial(reader);
+    trial_collect_versions(t);
+    meta_reader_share(reader, false);
+}
+
 void trial_evaluate(struct trial *t)
 {
     json_t *taken = json_in(t->arena, json_object());
 
-    t->serial = retention_serial(t->judge->job->worker.reader);
-    trial_collect_versions(t);
+    versions_collect(t);
     unsigned versions = t->all.count;
     if (!versions)
         return;

@@ -77,6 +77,7 @@ struct judge { /* of one repository */
         unsigned count;
         json_t *paths; /* of the last package that has one */
         size_t taken;
+        json_t *unselected; /* a set of packages; see judge_found_unselected */
     } forecast;
     json_t *documents; /* {object's key: content}, of those that were read last */
     struct folder_index *folders;
@@ -117,6 +118,8 @@ bool judge_deletes(struct judge *j, const char *package, const char *path);
 /* --- forecast.c --- */
 /* Call it before each package of a list, with the rest of that list, and with NULL after its end. */
 void judge_expect(struct judge *j, const char *const *packages, unsigned count);
+/* True if the forecast has just seen that the rules select nothing in this package. */
+bool judge_found_unselected(const struct judge *j, const char *package);
 /* The path of the next POM or package document that will probably be read. NULL: the list has no more. */
 const char *judge_predict(struct judge *j, struct arena *a);
 
