@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from command_line import Cli
 from load import DIR, beside, option
 from pantera import Node
-from upgrades import run_release
+from upgrades import release_of
 
 FILES, FILE_BYTES = int(option("artifacts", 2000)), 1024
 
@@ -22,7 +22,7 @@ def new_node(release):
     """Yields the administrator's client and command line. The node has the repository `files`."""
     node = Node(tempfile.mkdtemp(dir=DIR))
     if release:
-        run_release(node, release)
+        node.program = release_of(release).optimized_program
     try:
         admin = node.start().admin()
         admin.put_repo("files")

@@ -12,7 +12,7 @@ from backups import wait_job
 from load import DIR, bearer, beside, say, used, wanted, with_cost, wrk
 from pantera import Node, wait_until
 from s3 import S3
-from upgrades import run_previous
+from upgrades import PREVIOUS
 
 SETS = {"4k": (4 << 10, 4000), "100k": (100 << 10, 2000), "2m": (2 << 20, 200), "128m": (128 << 20, 4)}
 CLIENTS = 8
@@ -22,7 +22,7 @@ class FilledNode:
     def __init__(self, name, config, is_previous):
         self.node = Node(os.path.join(DIR, name), config=config)
         if is_previous:
-            run_previous(self.node)
+            self.node.program = PREVIOUS.optimized_program
         admin = self.node.start().admin(timeout=600)
         admin.put_repo("files")
         self.header = bearer(admin)

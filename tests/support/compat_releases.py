@@ -38,6 +38,11 @@ class Release:
         """The path of the release's panterad. The first use on a machine builds it."""
         return run(os.path.join(ROOT, "tests/compat/build-release"), self.commit).strip()
 
+    @functools.cached_property
+    def optimized_program(self):
+        """The same for benchmarks."""
+        return run(os.path.join(ROOT, "tests/compat/build-release"), "--optimized", self.commit).strip()
+
     def source(self, path):
         """The text of a file in the release."""
         return run("git", "-C", ROOT, "show", f"{self.commit}:{path}")

@@ -27,9 +27,13 @@ def run_previous(node):
     node.program = PREVIOUS.program
 
 
+def release_of(version):
+    return next(release for release in RELEASES if release.version == version)
+
+
 def run_release(node, version):
     """For a test of one particular release. With a release before 0.4.0, the test must be long."""
-    node.program = next(release for release in RELEASES if release.version == version).program
+    node.program = release_of(version).program
 
 
 def replace(node, program, hold=False):
