@@ -45,6 +45,7 @@ struct spread *spread_new(struct affected *f, const struct principal *caller)
                               .addresses = json_in(f->arena, json_object()),
                               .new_digests = json_in(f->arena, json_object()),
                               .copied_digests = json_in(f->arena, json_object()),
+                              .common_contents = json_in(f->arena, json_object()),
                               .deed_keys = json_in(f->arena, json_object()),
                               .budget = AUDIT_ROWS_MAX,
                               .first_ms = INT64_MAX };
@@ -437,55 +438,66 @@ static const char *deed_subject(const struct visit *v, const struct deed *deed)
     return arena_printf(v->scratch, "%s/%s %s", repository, deed->package, deed->version);
 }
 
-struct writes {
-    const struct deed *deed;
-    int64_t first_ms, own_ms; /* to any path, and the last one to the deed's path */
+struct stay_survey { /* of the files that have had one content */
+    const struct visit *visit;
+    bool is_asked_code; /* It is the code of a version that the question names. */
+    int64_t first_ms;
+    json_t *written_ms; /* place_key → the last time that the content was written there */
 };
+
+static const char *place_key(struct arena *a, int64_t repo_id, const char *path)
+{
+    return arena_printf(a, "%lld %s", (long long)repo_id, path);
+}
+
+/* Clean versions can share a descriptor with the bad one, and a reused path has had clean content too. */
+static bool is_asked_code(const struct visit *v, const struct content_stay *stay)
+{
+    const struct affected *f = v->spread->affected;
+
+    return json_is_true(affected_asked_version(f, stay_version_id(f->reader, v->scratch, stay))) &&
+           file_identify(v->scratch, stay->type, stay->path).kind == FILE_CODE &&
+           !path_was_reused(f->reader, stay->repo_id, stay->path);
+}
 
 static void on_stay(const struct content_stay *stay, void *arg)
 {
-    struct writes *w = arg;
+    struct stay_survey *survey = arg;
+    const char *key = place_key(survey->visit->scratch, stay->repo_id, stay->path);
+    int64_t known_ms = json_integer_value(json_object_get(survey->written_ms, key));
 
-    w->first_ms = MIN(w->first_ms, stay->written_ms);
-    if (stay->repo_id == w->deed->repo_id && strcmp(stay->path, path_of(w->deed)) == 0)
-        w->own_ms = MAX(w->own_ms, stay->written_ms);
+    survey->is_asked_code = survey->is_asked_code || is_asked_code(survey->visit, stay);
+    survey->first_ms = MIN(survey->first_ms, stay->written_ms);
+    json_object_set_new_nocheck(survey->written_ms, key, json_integer(MAX(known_ms, stay->written_ms)));
+}
+
+/* Returns a stay_survey as JSON. Thousands of releases can have the same license or descriptor, so the
+ * survey is kept if several files have had the content. */
+static const json_t *stays_survey(const struct visit *v, const char *digest, const unsigned char sha256[32])
+{
+    json_t *known = json_object_get(v->spread->common_contents, digest);
+
+    if (known)
+        return known;
+    struct stay_survey survey = { .visit = v, .first_ms = INT64_MAX, .written_ms = json_object() };
+    content_stays_each(v->spread->affected->reader, sha256, on_stay, &survey);
+    known =
+        json_in(v->scratch, json_pack("{s:b, s:I, s:o}", "is_asked_code", survey.is_asked_code, "first_ms",
+                                      (json_int_t)survey.first_ms, "written_ms", survey.written_ms));
+    if (json_object_size(survey.written_ms) > 1)
+        json_object_set(v->spread->common_contents, digest, known);
+    return known;
 }
 
 /* True if a file had the content before the deed. The log's times can be ahead of the files' dates, so the
  * date of the deed's own file counts too. */
-static bool is_copy(struct meta_reader *r, const struct deed *deed, const unsigned char sha256[32])
+static bool is_copy(const struct visit *v, const struct deed *deed, const json_t *survey)
 {
-    struct writes w = { .deed = deed, .first_ms = INT64_MAX };
+    const char *key = place_key(v->scratch, deed->repo_id, path_of(deed));
+    int64_t first_ms = json_integer_value(json_object_get(survey, "first_ms"));
+    int64_t own_ms = json_integer_value(json_object_get(json_object_get(survey, "written_ms"), key));
 
-    content_stays_each(r, sha256, on_stay, &w);
-    return w.first_ms < deed->time_ms && (!w.own_ms || w.first_ms < w.own_ms);
-}
-
-struct origin_search {
-    const struct visit *visit;
-    bool is_found;
-};
-
-/* Clean versions can share a descriptor with the bad one, and a reused path has had clean content too. */
-static void on_origin(const struct content_stay *stay, void *arg)
-{
-    struct origin_search *search = arg;
-    const struct affected *f = search->visit->spread->affected;
-    struct arena *a = search->visit->scratch;
-
-    if (json_is_true(affected_asked_version(f, stay_version_id(f->reader, a, stay))) &&
-        file_identify(a, stay->type, stay->path).kind == FILE_CODE &&
-        !path_was_reused(f->reader, stay->repo_id, stay->path))
-        search->is_found = true;
-}
-
-/* True if the content is the code of a version that the question names. */
-static bool is_asked_code(const struct visit *v, const unsigned char sha256[32])
-{
-    struct origin_search search = { .visit = v };
-
-    content_stays_each(v->spread->affected->reader, sha256, on_origin, &search);
-    return search.is_found;
+    return first_ms < deed->time_ms && (!own_ms || first_ms < own_ms);
 }
 
 /* True if the deed has brought its content to the registry. A promoted release or an unchanged license is
@@ -500,12 +512,13 @@ static bool is_new(const struct visit *v, const struct deed *deed)
         return false;
     if (json_object_get(s->affected->digests, deed->digest))
         return true;
-    if (is_asked_code(v, sha256)) {
+    const json_t *survey = stays_survey(v, deed->digest, sha256);
+    if (json_flag_at(survey, "is_asked_code")) {
         json_object_set_new(s->copied_digests, deed->digest, json_null());
         return true;
     }
     int64_t arrival_ms = content_arrival_ms(r, sha256); /* Layers have no stays. */
-    return (!arrival_ms || arrival_ms >= deed->by->first_ms) && !is_copy(r, deed, sha256);
+    return (!arrival_ms || arrival_ms >= deed->by->first_ms) && !is_copy(v, deed, survey);
 }
 
 /* Steps arrive newest first, so a deed that was repeated has its latest time. */

@@ -72,11 +72,12 @@ struct spread {
 
     struct suspect **suspects;
     unsigned suspect_count;
-    json_t *suspect_index;  /* key → position in `suspects` */
-    json_t *runs;           /* a CI run → position of a suspect that is one of its jobs */
-    json_t *addresses;      /* user → address → positions of the suspects that downloaded from there */
-    json_t *new_digests;    /* as keys */
-    json_t *copied_digests; /* as keys: the malicious content itself, which suspects have uploaded again */
+    json_t *suspect_index;   /* key → position in `suspects` */
+    json_t *runs;            /* a CI run → position of a suspect that is one of its jobs */
+    json_t *addresses;       /* user → address → positions of the suspects that downloaded from there */
+    json_t *new_digests;     /* as keys */
+    json_t *copied_digests;  /* as keys: the malicious content itself, which suspects have uploaded again */
+    json_t *common_contents; /* digest → where and when files have had it */
     struct deed *deeds;
     unsigned deed_count;
     json_t *deed_keys;

@@ -167,13 +167,17 @@ def retention_tasks(r):
     }
 
 
+def block_line(block):
+    return f"{block['package']}@{block['versions']}\n" if "versions" in block else f"{block['package']}\n"
+
+
 def long_commands(r):
     folder, copy = Path(r.node.dir, f"size-{r.size}"), r.new_repository(f"copy-{r.size}")
     folder.mkdir()
     backups = f"backups-{r.size}"
     command(r, "storage", "put", backups, "type=fs", f"path={folder}/backups")
     blocked = (r.kind.blocked(r.other_package(number), f"9.{r.size}.0") for number in range(r.size))
-    (folder / "blocks.txt").write_text("".join(f"{b['package']}@{b['versions']}\n" for b in blocked))
+    (folder / "blocks.txt").write_text("".join(map(block_line, blocked)))
     port = f"--repo-url=http://127.0.0.1:{r.node.port}"
     lines = {
         "export": ("export", r.hosted, folder / "export", port),
