@@ -170,6 +170,14 @@ struct version_owner owner_of_release(struct registry *r, struct arena *a, const
     return (struct version_owner){ .is_known = may_own(members, position), .position = position };
 }
 
+void release_owner_note(struct arena *a, const struct repo *group, int64_t member_id,
+                        const struct served_file *file)
+{
+    const struct owned_release release = release_of(a, group, file);
+
+    unwritten_owner_note(release_key(a, group->id, &release), member_id);
+}
+
 struct version_owner owner_of_stored_release(struct meta_reader *r, struct arena *a, const struct repo *group,
                                              const struct members *members, const struct served_file *file)
 {

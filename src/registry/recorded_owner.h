@@ -15,7 +15,10 @@ struct version_owner owner_of_path(struct registry *r, const struct repo *group,
 /* By the other files of the same version, or of the same build. The result has no digests. */
 struct version_owner owner_of_release(struct registry *r, struct arena *a, const struct repo *group,
                                       const struct members *members, const struct served_file *file);
-/* The same by the rows alone, for any thread. */
+/* Tells owner_of_release on this node about an owner whose row is not written yet. */
+void release_owner_note(struct arena *a, const struct repo *group, int64_t member_id,
+                        const struct served_file *file);
+/* As owner_of_release by the rows alone, for any thread. */
 struct version_owner owner_of_stored_release(struct meta_reader *r, struct arena *a, const struct repo *group,
                                              const struct members *members, const struct served_file *file);
 

@@ -177,6 +177,7 @@ void serve_note_unlisted(const struct serve *s);
 /* --- serve_owner.c --- */
 bool serve_has_recorded_owner(const struct serve *s, const struct repo *repo);
 void serve_recall_owner(struct serve *s, const struct repo *repo); /* before the first step */
+void serve_answer_begin(struct serve *s);                          /* The current member is about to reply. */
 void serve_record_owner(struct serve *s);                          /* when the request ends */
 /* Each build of a snapshot has its own owner, so what is known about its version does not count. */
 bool serve_wants_build(const struct serve *s, const struct repo *proxy);

@@ -195,7 +195,7 @@ static void serve_begin(struct serve *s, const struct flight_view *v, const stru
     struct http_range range;
     char date[32];
 
-    s->is_answered = true;
+    serve_answer_begin(s);
     s->reply = plan_has_body(s, plan) ? REPLY_OPEN : REPLY_ENDED;
     s->end = INT64_MAX;
     if (plan->status == 206 || plan->status == 416) /* This sets Content-Range. */

@@ -85,6 +85,19 @@ void serve_recall_owner(struct serve *s, const struct repo *repo)
     }
 }
 
+/* The client's request for the version's next file can reach another thread before this request has ended. */
+void serve_answer_begin(struct serve *s)
+{
+    s->is_answered = true;
+    if (!s->records_owner || s->req->explanation || !serve_facts(s)->can_fetch)
+        return;
+    const struct repo *group = repo_ref_get(s->worker->registry, &s->repo);
+    const struct version_owner owner = download_owner(&s->facts);
+    const struct served_file file = serve_file(s);
+    if (group && !version_is_owned_before(&owner, s->step.member))
+        release_owner_note(&s->req->arena, group, s->members.list[s->step.member].id, &file);
+}
+
 /* A member that only stands in with the same digest may have other bytes for the version's next file. */
 void serve_record_owner(struct serve *s)
 {

@@ -360,7 +360,7 @@ static bool entry_send(struct serve *s, const struct repo *member, const struct 
     if (site_folder_redirect(s, entry->url))
         return true;
     site_headers_set(s, entry->link, entry->accept);
-    s->is_answered = true;
+    serve_answer_begin(s);
     struct visit *saving = is_hit ? saving_begin(s->req, member) : NULL;
     if (wants_here(&s->want, entry->row.size))
         sent = s->want.here(s->req, member);

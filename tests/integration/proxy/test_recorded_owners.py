@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A group remembers which proxy has served a version, and operators can see and change that."""
 import contextlib
+import http.client
+import threading
 
 import pytest
 
@@ -230,3 +232,25 @@ def test_a_dropped_tag_follows_only_a_member_that_had_the_same_image(bench, upst
     images.first.files.clear()
     images.second.files[tag] = images.c
     assert images.pull("a/web") == (images.c if is_mirror else 404)
+
+
+def test_a_version_has_its_owner_while_its_first_file_is_still_on_its_way(make_node, upstreams):
+    group, may_end = Group(make_node().admin(), upstreams), threading.Event()
+    for member in upstreams:
+        group.publish(member, ".pom")
+
+    def send_slowly(request):
+        request.send_response(200)
+        request.send_header("Content-Length", str(2 << 20))
+        request.end_headers()
+        for _ in range(2):
+            request.wfile.write(bytes(1 << 20))
+            request.wfile.flush()
+            may_end.wait(30)
+
+    upstreams["second"].faults[f"{STEM}.jar"] = send_slowly
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", group.admin.node.port)) as connection:
+        connection.request("GET", f"/all/{STEM}.jar", headers={"Authorization": group.admin.authorization})
+        assert connection.getresponse().status == 200
+        assert group.supplier(".pom") == "second"
+        may_end.set()
