@@ -140,7 +140,7 @@ struct format_clients { /* static const; every member is optional, except `upstr
     /* --- pantera migrate; lists of shell patterns, between blanks --- */
     const char *migrates_from; /* types of other servers that become this format, besides its own name */
     const char *generated;     /* paths that a server makes itself; NULL: no other server has the format */
-    const char *imported_last; /* the ending of files that are accepted only after their package */
+    const char *imported_last; /* the ending of files that are accepted only after the others */
     const char *no_copy;       /* why the content cannot be imported */
 };
 

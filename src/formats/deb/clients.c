@@ -58,6 +58,7 @@ const struct format_clients deb_clients = {
     .name_always = NAME_ONE_SEGMENT,
     .name_seldom = "_[0-9]",
     .suffixes = { ".deb", ".udeb", ".dsc" },
+    .imported_last = ".dsc",
     .index_path = "dists/{suite}/InRelease",
     .contents = { { "*deb", "control.tar*", "control", from_control, .key = "Depends:" } },
     .purl = "deb",

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """`pantera import`: a folder and listings, interrupted and repeated, on a server that is busy or dies."""
 import contextlib
+import gzip
+import hashlib
 import http.server
 import json
 import os
@@ -342,3 +344,19 @@ def test_a_token_that_ends_on_the_way_is_renewed(node, tmp_path):
         ended(p)
     assert len(written(admin)) == len(files)
     assert len(admin.must("GET", "/audit?action=login&actor=ida")["items"]) == 2
+
+
+def test_one_run_imports_the_source_packages_of_debian(make_node, tmp_path):
+    node, pool = make_node(), tmp_path / "folder/pool/main"
+    node.admin().must("PUT", "/repositories/debs", {"repo": {"type": "deb", "storage": "default"}})
+    pool.mkdir(parents=True)
+    for name in (f"lib{number}" for number in range(12)):
+        archive = gzip.compress(os.urandom(50_000))
+        (pool / f"{name}_1.0.tar.gz").write_bytes(archive)
+        listed = f"{len(archive)} {name}_1.0.tar.gz"
+        (pool / f"{name}_1.0.dsc").write_text(
+            f"Format: 3.0 (native)\nSource: {name}\nBinary: {name}\nArchitecture: all\nVersion: 1.0\n"
+            f"Checksums-Sha256:\n {hashlib.sha256(archive).hexdigest()} {listed}\n"
+            f"Files:\n {hashlib.md5(archive).hexdigest()} {listed}\n")
+    done = run(node, str(tmp_path / "folder"), "debs", "--json")
+    assert (done.returncode, json.loads(done.stdout)["created"]) == (0, 24), done.stderr
