@@ -446,11 +446,6 @@ bool export_intake_begin(struct import *im, const char *folder)
     const json_t *list = export_list_read(im->cli, folder);
     if (!list)
         return false;
-    if (!receipts_are_supported(im, a)) {
-        cli_say("this server is older than the command, which therefore cannot keep the exports in order; "
-                "import with the `pantera` of the server's release");
-        return false;
-    }
     im->intake = arena_alloc(a, sizeof *im->intake);
     *im->intake =
         (struct export_intake){ .im = im,
@@ -471,9 +466,15 @@ bool export_intake_begin(struct import *im, const char *folder)
     unfinished_mark(im->intake, &scratch);
     files_verify_digests(im->intake, &scratch);
     receipts_preload(im->intake);
-    entries_judge(im->intake, &scratch);
+    const char *error = im->intake->receipt_error;
+    bool is_server_too_old = error && strstr(error, "no such endpoint");
+    if (is_server_too_old)
+        cli_say("this server is older than the command, which therefore cannot keep the exports in order; "
+                "import with the `pantera` of the server's release");
+    else
+        entries_judge(im->intake, &scratch);
     arena_release(&scratch);
-    return true;
+    return !is_server_too_old;
 }
 
 void export_intake_note_arrival(struct export_intake *in, const char *item)

@@ -2,8 +2,6 @@
 /* Reads and writes receipts, many in each request. The server knows a receipt by the SHA-256 of its name. */
 #include "src/cli/migrate/export_receipt.h"
 
-#include <string.h>
-
 #include "pantera/base/export_names.h"
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
@@ -17,13 +15,6 @@ static size_t request_size(size_t remaining)
 static const char *receipts_path(const struct import *im, struct arena *a)
 {
     return arena_printf(a, "/repositories/%s/receipts", im->repo);
-}
-
-bool receipts_are_supported(struct import *im, struct arena *a)
-{
-    struct answer got = api_ask(im->cli, a, NULL, receipts_path(im, a), NULL);
-
-    return got.status != 404 || !strstr(got.body, "no such endpoint");
 }
 
 static const char *some_read(struct import *im, struct arena *a, struct receipt *list, size_t count)

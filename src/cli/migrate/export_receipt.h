@@ -13,7 +13,6 @@ struct receipt {
     int64_t exported_ms; /* of the newest export that did; 0: it has no date */
 };
 
-bool receipts_are_supported(struct import *im, struct arena *a); /* False: the server is too old. */
 /* Both return NULL or the first error. Texts belong to the arena. */
 const char *receipts_read(struct import *im, struct arena *a, struct receipt *list, size_t count);
 const char *receipts_write(struct import *im, struct arena *a, const struct receipt *list, size_t count);
