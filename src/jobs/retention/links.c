@@ -171,10 +171,11 @@ static enum err batch_read(struct batch *b, struct why *why)
 /* Adds the files that are likely to be needed next, until the batch has as many as can be read at once. */
 static void batch_fill_ahead(struct batch *b)
 {
+    unsigned at_once = b->judge->is_preview ? SMALL_TRANSFERS : TRANSFERS;
     struct artifact_row row;
     const char *path;
 
-    while (b->count < SMALL_TRANSFERS && (path = judge_predict(b->judge, b->arena))) {
+    while (b->count < at_once && (path = judge_predict(b->judge, b->arena))) {
         if (strcmp(path, b->files[0].read.path) == 0 || !judge_file_get(b->judge, b->arena, path, &row))
             continue;
         struct linking_file file = linking_file_of(b->judge, b->arena, path, &row);

@@ -302,6 +302,7 @@ static void page_fill(struct preview *p)
     const char **names = arena_alloc(a, PAGE_PACKAGES * sizeof *names);
     unsigned count = retention_packages(reader, a, rules, p->after, PAGE_PACKAGES, names);
     judge_init(&judge, &p->job, rules, time_settled(reader));
+    judge.is_preview = true;
     judge.abandoned = &p->abandoned;
     judge.names_workloads = p->names_workloads;
     p->freed = freed_begin(&judge, a);

@@ -73,7 +73,7 @@ enum err reads_add(struct reads *all, struct stored_read *file, struct why *why)
     t.to_fd = memory_file(why);
     if (t.to_fd < 0)
         return read_fail(file->path, ERR_IO, why);
-    all->transfers.is_next_small = file->size <= (int64_t)SMALL_FILE;
+    all->transfers.is_next_small = j->is_preview && file->size <= (int64_t)SMALL_FILE;
     e = transfers_add(&all->transfers, &t, why);
     if (e != OK)
         close(t.to_fd);

@@ -72,6 +72,7 @@ struct judge { /* of one repository */
     json_t *doomed; /* {package: {path: true}}: what would go if no other package needed it */
     struct link_index *links;
     json_t *recent_links; /* see links.c */
+    bool is_preview;      /* Somebody waits for it, so it reads more files at a time than a run. */
     struct forecast {
         const char *const *packages; /* those that have no prediction yet */
         unsigned count;
