@@ -158,6 +158,9 @@ static void change_head(struct flight *f, void *arg)
     f->view.has_digest = head->wanted->kinds != 0;
     f->view.has_sha256 = head->wanted->kinds & DIGEST_SHA256;
     memcpy(f->view.sha256, head->wanted->sha256, sizeof f->view.sha256);
+    *f->view.sha1 = '\0';
+    if (f->facts.digests.kinds & DIGEST_SHA1 && !f->view.has_sha256) /* An accepted SHA-256 overrules it. */
+        hex_encode(f->facts.digests.sha1, sizeof f->facts.digests.sha1, f->view.sha1);
     f->view.content_type = f->content_type;
     f->view.remote_url = f->remote_url;
     f->view.final_url = f->final_url;

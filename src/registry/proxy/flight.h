@@ -60,9 +60,10 @@ struct flight_view {
     int64_t length, visible;  /* length -1: not known before the end */
     unsigned char sha256[32]; /* Before the bytes are good, this is the digest that they must have. */
     bool has_sha256;
-    bool has_digest;                    /* The bytes will be compared with a digest of some kind. */
-    bool slow;                          /* takes long: begin the reply with the first bytes */
-    const char *content_type;           /* NULL: none was given */
+    char sha1[41];            /* in hex, if the bytes must have this digest and no SHA-256 was given; or "" */
+    bool has_digest;          /* The bytes will be compared with a digest of some kind. */
+    bool slow;                /* takes long: begin the reply with the first bytes */
+    const char *content_type; /* NULL: none was given */
     const char *remote_url, *final_url; /* when answered; or NULL */
     const char *link, *accept;          /* as in upstream_row */
     int64_t modified_ms;                /* upstream's Last-Modified, or 0 */

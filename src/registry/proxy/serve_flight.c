@@ -218,6 +218,8 @@ static void serve_begin(struct serve *s, const struct flight_view *v, const stru
         http_set_header(s->req, "ETag", plan->etag);
         http_set_header(s->req, "X-Checksum-Sha256", plan->sha256);
     }
+    if (*v->sha1) /* Maven then needs no second request for the checksum. */
+        http_set_header(s->req, "X-Checksum-Sha1", arena_strdup(&s->req->arena, v->sha1));
     if (plan->status == 304) {
         http_reply(s->req, 304, NULL, NULL, 0);
         return;

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Maven proxies and groups: against another node, against an upstream that lies, and against what this
 machine's mvn is told to use."""
+import contextlib
 import hashlib
 import os
 import re
@@ -15,6 +16,7 @@ from pantera import PASSWORD, Client, figure, scale
 from maven_kit import (ALL, GET, deploy_file, forget, jar, mvn, plugins, put_repo,  # noqa: F401
                                url, versions)
 from strangers import Rivals
+from upstream import Upstream
 from maven_upstream import asked, upstream  # noqa: F401 (fixtures)
 
 
@@ -306,3 +308,12 @@ def test_maven_takes_a_private_name_from_no_stranger(bench, mvn, tmp_path):  # n
         offer_builds(rivals.public, tmp_path, "tool", ["2.0"], "public", "org.public")
         offer_builds(rivals.public, tmp_path, "plexus-utils", ["1.1"], "public", "org.codehaus.plexus")
         rivals.confirm(install, {"lib-1.0.jar": "ours", "tool-2.0.jar": "public"}, "com.corp:lib")
+
+
+def test_the_first_download_has_the_checksum_that_maven_would_request(make_node):
+    path, pom = "org/other/dep/1.0/dep-1.0.pom", b"<project></project>"
+    with contextlib.closing(Upstream()) as remote:
+        remote.files.update({path: pom, f"{path}.sha1": hashlib.sha1(pom).hexdigest().encode()})
+        admin = make_node().admin()
+        put_proxy(admin, "mirror", {"url": remote.url})
+        assert admin.get(f"/mirror/{path}").headers["X-Checksum-Sha1"] == hashlib.sha1(pom).hexdigest()
