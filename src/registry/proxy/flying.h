@@ -237,10 +237,11 @@ enum err conceal_add(struct flight *f, const char *data, size_t size, struct why
 enum err conceal_finish(struct flight *f, struct why *why); /* after the last byte */
 void conceal_drop(struct flight *f);
 
+/* head.c */
+void flight_show_head(struct flight *f, int64_t length, const struct digest_values *wanted);
 /* fetch.c */
 void flight_ask_resume(struct flight *f);
 void flight_differs(struct flight *f); /* Upstream's file is not the one whose beginning is here. */
-void flight_show_head(struct flight *f, int64_t length, const struct digest_values *wanted);
 void flight_fetch(struct flight *f); /* begins with the first remote */
 /* The remote failed with `e`, or does not have the file. Tries the next one, but ends the
  * flight if a client has already got bytes. */
