@@ -11,7 +11,8 @@
 
 struct restore_way;
 /* Restores these files with all that they need, each of them whole or not at all. CONFLICT: one of them
- * cannot be made whole. `way` and `rows` live as long as the request. `done` is not called if the request has ended. */
+ * cannot be made whole. `way` and `rows` live as long as the request.
+ * `done` is not called if the request has ended. */
 typedef void restore_fn(struct http_request *req, const struct repo *repo, const struct restore_way *way,
                         const struct deleted_row *rows, unsigned count, commit_cb *done, void *arg);
 
@@ -36,7 +37,8 @@ typedef void registry_restored_cb(struct http_request *req, enum err e, const st
  * the client disconnects, the file at hand is still restored. */
 void registry_restore(struct http_request *req, const struct repo *repo, const char *path,
                       const struct restore_way *way, registry_restored_cb *done);
-/* The same for these files, without an import. `rows` must live as long as the request, which can have several such calls under way. */
+/* The same for these files, without an import. `rows` must live as long as the request, which can
+ * have several such calls under way. */
 void registry_restore_rows(struct http_request *req, const struct repo *repo, const struct restore_way *way,
                            const struct deleted_row *rows, unsigned count, registry_restored_cb *done);
 
