@@ -550,7 +550,8 @@ def command_line(site, folder, program=None):
 
 @since("0.8.0")
 def test_exports_cross_between_the_release_and_today(release, make_node, tmp_path):
-    """The server and the first export are the release's. Each program imports the other one's export."""
+    """The first export is the release's, and the second today's. Each program imports both into a server of
+    its own release."""
     node = make_node(start=False)
     node.program = release.program
     admin = node.start().admin()
@@ -559,16 +560,19 @@ def test_exports_cross_between_the_release_and_today(release, make_node, tmp_pat
         oci.make_repo(admin, repo)
     images = {tag: oci.push_image(admin, "outside/app", tag, tag.encode()) for tag in "12"}
     old("export", "outside", "first")
-    new("import", "first", "inside")
-    for reference in sha(images["1"]), "2":
-        assert admin.repo("DELETE", f"/v2/inside/app/manifests/{reference}").status == 202
     oci.push_image(admin, "outside/app", "3", b"3")
     new("export", "outside", "second", "--since", "first")
-    new("import", "second", "inside")
-    assert oci.tags(admin, "inside/app") == ["3"]
     for folder in "first", "second":
         old("import", folder, "other")
     assert oci.tags(admin, "other/app") == ["1", "2", "3"]
+
+    replace(node, TODAY)
+    admin = node.admin()
+    new("import", "first", "inside")
+    for reference in sha(images["1"]), "2":
+        assert admin.repo("DELETE", f"/v2/inside/app/manifests/{reference}").status == 202
+    new("import", "second", "inside")
+    assert oci.tags(admin, "inside/app") == ["3"]
 
 
 @since("0.7.0")
