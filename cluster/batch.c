@@ -245,8 +245,13 @@ static bool propose(struct cluster *c, struct batch *b, enum entry_kind kind, co
     return false;
 }
 
-static void propose_migration(struct cluster *c, int number)
+/* An entry takes the replica up to its schema. An upgrade has one for each migration, so that none delays
+ * writes for long. A new cluster gets all its tables at once, unless it has a node of the previous release,
+ * which would run only the last migration. */
+static void propose_migration(struct cluster *c)
 {
+    bool is_at_once = c->replica.schema == 0 && c->migrating_to > SCHEMA_FLOOR;
+    int number = is_at_once ? c->migrating_to : c->replica.schema + 1;
     struct batch *b = calloc(1, sizeof *b);
     check(b != NULL);
     b->cluster = c;
@@ -449,7 +454,7 @@ void batch_step(struct cluster *c)
     if (!writer_is_free(c))
         return;
     if (upgrade_is_due(c))
-        propose_migration(c, c->replica.schema + 1);
+        propose_migration(c);
     else if (c->queue && c->replica.schema >= SCHEMA_FLOOR && lease_leader_valid(c))
         execute_waiting(c);
 }

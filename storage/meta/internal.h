@@ -71,7 +71,6 @@ struct meta {
     struct meta_history history;
     int schema;
     bool is_below_floor;
-    bool is_new; /* this process has created the database, so its migrations are only debug messages */
     struct recorder *recorder;   /* of the open batch; NULL: there is none */
     const struct buf *changeset; /* the recorder's, once somebody has asked for it */
     struct write_budget budget;
@@ -105,8 +104,8 @@ int connection_schema(sqlite3 *db);                   /* the last migration that
 bool connection_is_below_floor(struct connection *c); /* as meta_is_below_floor */
 /* Returns NULL if this version does not know the migration. */
 const struct migration *migration_find(int number);
-/* The caller has a transaction open. */
-void connection_migrate(struct connection *c, const struct migration *migration);
+/* Runs the missing migrations up to `schema`, which must be known. The caller has a transaction open. */
+void connection_migrate(struct connection *c, int schema);
 
 /* stand_in.c. No query of the connection may be open, and an open transaction must not be rolled back. */
 void stand_ins_renew(struct connection *c, int schema);

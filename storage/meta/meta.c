@@ -443,14 +443,16 @@ static void rewrites_drop_empty(struct connection *c)
     arena_release(&t.arena);
 }
 
-void connection_migrate(struct connection *c, const struct migration *migration)
+void connection_migrate(struct connection *c, int schema)
 {
-    tables_forget(c);
-    stand_ins_drop(c);
-    connection_exec(c->db, migration->sql);
-    rewrites_drop_empty(c);
-    write_state(c, "schema", migration->number);
-    c->schema = migration->number;
+    for (int number = connection_schema(c->db) + 1; number <= schema; number++) {
+        tables_forget(c);
+        stand_ins_drop(c);
+        connection_exec(c->db, migration_find(number)->sql);
+        rewrites_drop_empty(c);
+        write_state(c, "schema", number);
+        c->schema = number;
+    }
 }
 
 void meta_apply_migration(struct meta *m, uint64_t index, int number)
@@ -467,16 +469,12 @@ void meta_apply_migration(struct meta *m, uint64_t index, int number)
         connection_exec(m->connection.db, "PRAGMA temp_store = FILE");
     wal_begin(&m->connection);
     if (number > m->schema) {
-        if (m->schema == 0) {
-            m->is_new = true;
+        if (m->schema == 0)
             log_info("storage", "creating a new database");
-        }
-        connection_migrate(&m->connection, migration);
-        m->schema = number;
-        if (m->is_new)
-            log_debug("storage", "migrating to %s", migration->name);
         else
             log_info("storage", "migrating to %s", migration->name);
+        connection_migrate(&m->connection, number);
+        m->schema = number;
     }
     commit_at(m, index, true);
     connection_exec(m->connection.db, "PRAGMA temp_store = MEMORY");

@@ -77,15 +77,12 @@ struct replay *replay_open(const char *path)
 
 static enum err replay_migration(struct connection *c, int number, struct why *why)
 {
-    const struct migration *migration = migration_find(number);
-
-    if (!migration)
+    if (!migration_find(number))
         return fail(why, ERR_NOT_IMPLEMENTED,
                     "the backup's log contains a migration to schema %d; use a newer version of Pantera to "
                     "restore this backup",
                     number);
-    if (number > connection_schema(c->db))
-        connection_migrate(c, migration);
+    connection_migrate(c, number);
     return OK;
 }
 
@@ -129,12 +126,6 @@ void replay_close(struct replay *r)
 
 /* --- migrating a copy --- */
 
-static void migrations_apply(struct connection *c, int schema)
-{
-    for (int number = connection_schema(c->db) + 1; number <= schema; number++)
-        connection_migrate(c, migration_find(number));
-}
-
 /* Outside of a batch, a step has no budget, and finishes a whole rewrite. */
 static enum err rewrites_finish(struct connection *c, struct why *why)
 {
@@ -164,11 +155,11 @@ enum err meta_copy_migrate(const char *path, int schema, struct why *why)
                  "version of Pantera",
                  own, meta_schema_known());
     } else {
-        migrations_apply(c, SCHEMA_FLOOR);
+        connection_migrate(c, SCHEMA_FLOOR);
         e = rewrites_finish(c, why);
     }
     if (e == OK)
-        migrations_apply(c, schema);
+        connection_migrate(c, schema);
     replay_close(r);
     return e;
 }
