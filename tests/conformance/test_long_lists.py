@@ -4,6 +4,7 @@ changes the list must see the appended releases, in every format and on every no
 import hashlib
 import json
 import os
+import random
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -15,6 +16,7 @@ from deb_kit import packages as deb_packages
 from deb_kit import small_deb
 from deletions import delete_repository_for_good
 from drivers import FORMATS
+from imports import send
 from pantera import Cluster, wait_until
 from places import Place
 
@@ -122,6 +124,31 @@ def test_a_lost_list_is_rebuilt_with_its_appended_versions(site, kind):
     job = site.admin.must("POST", "/check", {"repair": True, "quick": True}, status=(202,))
     wait_job(site.nodes, job["id"], site.admin.clients[0].authorization)
     package.check()
+
+
+@pytest.mark.parametrize("metadata_position", [0, 30, 60])
+def test_imported_npm_versions_are_appended_and_keep_their_metadata(site, metadata_position):
+    """The other registry's document knows half of the versions, and arrives first, in between or last."""
+    package = Package(site, KINDS["npm"])
+    known, unknown = ([f"{major}.0.{number}" for number in range(30)] for major in (2, 1))
+    date, tags = "2020-01-01T00:00:00.000Z", {"latest": "2.0.7", "next": "2.0.29"}
+    metadata = {"name": package.name, "dist-tags": tags, "time": dict.fromkeys(known, date),
+                "versions": {version: {"deprecated": "old"} for version in known}}
+    package.versions = random.Random(metadata_position).sample(known + unknown, 60)
+    files = [(f"{version}.tgz", package.kind.archive(None, package.name, version))
+             for version in package.versions]
+    files.insert(metadata_position, (f"{package.name}/meta.json", json.dumps(metadata).encode()))
+
+    appended = []
+    for path, content in files:
+        assert send(site.admin, package.repo, path, content, kind="npm")[0] < 300
+        appended.append(package.appended())
+    assert any(appended)
+    package.check()
+    document = package.kind.index(site.admin, package.repo, package.name).json()
+    assert document["dist-tags"] == tags
+    assert {version for version, time in document["time"].items() if time == date} >= set(known)
+    assert {version for version, entry in document["versions"].items() if "deprecated" in entry} == set(known)
 
 
 def test_the_list_of_gems_has_the_digest_of_all_versions(site):

@@ -48,12 +48,12 @@ static enum err packument_change(struct upload *u, const char *data, size_t size
     return e;
 }
 
-/* Only a publish has a version here. An import also needs what the other registry has said about it. */
+/* Only a publish or the import of a tarball has a version here. */
 static const char *packument_tail_key(struct upload *u)
 {
     const struct npm_edit *edit = u->format;
 
-    return edit->release.moved ? NULL : edit->release.version;
+    return edit->release.version;
 }
 
 const struct package_document npm_packument = { "application/json", NPM_DOCUMENT_LIMIT, packument_change,

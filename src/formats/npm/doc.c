@@ -271,9 +271,8 @@ enum err npm_doc_publish(json_t *doc, const struct npm_release *r, struct why *w
     }
     if (channel && strcmp(channel, "latest") != 0)
         json_object_set_new(json_object_get(versions, r->version), NPM_CHANNEL, json_string(channel));
-    if (r->moved)
-        (void)npm_doc_moved(doc, r->version);
-    else if (becomes_latest(tags, r->version, channel != NULL, is_first))
+    bool is_latest_decided = r->moved && npm_doc_moved(doc, r->version) && json_object_get(tags, "latest");
+    if (!is_latest_decided && becomes_latest(tags, r->version, channel != NULL, is_first))
         json_object_set_new(tags, "latest", json_string(r->version));
     if (strcmp(json_get_text(tags, "latest"), r->version) == 0)
         describe(doc, r);

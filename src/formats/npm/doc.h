@@ -45,9 +45,8 @@ struct npm_release {
 /* Adds a version. CONFLICT: it exists. AGAIN: `moved`, and it exists with the same content. */
 enum err npm_doc_publish(json_t *doc, const struct npm_release *r, struct why *why);
 /* moved.c: call it when an imported version has been added. Applies what the other registry's
- * document says about the version. The version becomes `latest` if that document says so, or if it
- * does not mention the version and no newer one exists (by npm_doc_newest). */
-void npm_doc_moved(json_t *doc, const char *version);
+ * document says about the version. True: that document knows the version, and has decided about `latest`. */
+bool npm_doc_moved(json_t *doc, const char *version);
 /* Stores what the other registry's document says about its versions, also about those that have not
  * arrived yet. Appends to `omitted` each part that was left out and why, followed by "; ".
  * BAD_REQUEST. */

@@ -46,20 +46,12 @@ static void settle(json_t *doc, const char *version)
         json_object_del(doc, "_moved");
 }
 
-void npm_doc_moved(json_t *doc, const char *version)
+bool npm_doc_moved(json_t *doc, const char *version)
 {
     bool told = json_object_get(json_object_get(json_object_get(doc, "_moved"), "versions"), version) != NULL;
-    const json_t *latest;
-    const char *newest;
-    bool waits;
 
     settle(doc, version);
-    latest = json_object_get(json_object_get(doc, "dist-tags"), "latest");
-    waits = json_object_get(json_object_get(json_object_get(doc, "_moved"), "dist-tags"), "latest") != NULL;
-    newest = npm_doc_newest(doc, NULL);
-    if (latest && ((told && !waits) || strcmp(newest, version) != 0))
-        return;
-    json_object_set_new(object_in(doc, "dist-tags"), "latest", json_string(newest));
+    return told && !json_object_get(json_object_get(json_object_get(doc, "_moved"), "dist-tags"), "latest");
 }
 
 /* --- the other registry's document --- */

@@ -8,7 +8,7 @@
 #include "src/formats/common/json_tail.h"
 #include "src/formats/npm/npm.h"
 
-#define MOVED "_moved" /* only imports use it, and they rewrite the document (moved.c) */
+#define MOVED "_moved" /* what an import knows about versions that have not arrived (moved.c) */
 
 static json_t *members_pick(const json_t *object, const char *const *names)
 {
@@ -31,6 +31,10 @@ static enum err packument_excerpt(const char *data, size_t size, struct tail_exc
         return fail(why, ERR_INTERNAL, "the stored package metadata is damaged");
     }
     json_object_foreach (versions, version, manifest)
+        tail_excerpt_add_key(x, version);
+    /* An excerpt lacks what is known about these versions, so they must not be appended. */
+    json_t *awaited = folded_open_member(folded_open_member(doc, MOVED), "versions");
+    json_object_foreach (awaited, version, manifest)
         tail_excerpt_add_key(x, version);
     json_object_set_new(doc, "versions", members_pick(versions, (const char *const[]){ x->key, NULL }));
     json_object_set_new(
