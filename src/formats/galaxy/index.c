@@ -87,6 +87,7 @@ static enum err collection_render(const struct document_request *q, const struct
                   "name", name_of(q), "versions_url", json_sprintf("%sversions/", url), "highest_version",
                   "version", highest, "href", version_url(q->arena, url, highest), "created_at",
                   clock_rfc3339(oldest_ms, time), "updated_at", updated_at(newest_ms, list_hash));
+    json_object_set_new(collection, "deprecated", json_false()); /* Renovate requires the field. */
     return document_json(collection, ret, answer);
 }
 

@@ -210,7 +210,8 @@ enum err galaxy_locate(const struct document_source *index, const struct file_wa
     return OK;
 }
 
-/* Other JSON must not replace a proxy's good copy. */
+/* Other JSON must not replace a proxy's good copy. For a collection that it does not have, galaxy_ng returns an
+ * empty list. */
 enum err galaxy_validate(const struct response *r, struct why *why)
 {
     enum err e = validate_json_format(r, why);
@@ -220,5 +221,9 @@ enum err galaxy_validate(const struct response *r, struct why *why)
     const json_t *json = source_json(r->arena, &r->body);
     if (r->body.kind == &details_kind)
         return details_are_valid(json) ? OK : response_reject(r, "it does not describe a version", why);
-    return page_items(json) ? OK : response_reject(r, "it is not a list of versions", why);
+    if (!page_items(json))
+        return response_reject(r, "it is not a list of versions", why);
+    if (r->body.kind != &page_kind && json_array_size(page_items(json)) == 0 && !*page_next(json))
+        return fail(why, ERR_NOT_FOUND, "'%.150s' not found", r->package);
+    return OK;
 }

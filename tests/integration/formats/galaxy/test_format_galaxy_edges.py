@@ -8,6 +8,7 @@ import pytest
 
 from galaxy_kit import CONTENT, LONG_AGO, archive, members, offer, packed, sha256, upload
 from old_servers import Nexus, Operator
+from upstream import Upstream
 
 COLLECTION = "api/v3/collections/acme/lib/"
 UPSTREAM_LIST = f"{CONTENT}/index/acme/lib/versions/"
@@ -87,6 +88,34 @@ def test_an_upstream_whose_pages_never_end_gets_an_error(place, has_new_urls):
     assert (
         b"repeats a page, or has more than 100" in place.get(place.proxy, f"{COLLECTION}versions/", 502).body
     )
+
+
+def offer_empty_list(up):
+    """That is how galaxy_ng says that it has no such collection."""
+    offer(up, "acme.lib", {})
+    page = {"meta": {"count": 0}, "links": {"next": None}, "data": []}
+    up.files[f"{UPSTREAM_LIST}?limit=100"] = json.dumps(page).encode()
+
+
+def test_an_empty_list_leaves_the_collection_to_the_next_remote(place):
+    with contextlib.closing(Upstream()) as first:
+        offer_empty_list(first)
+        place.configure_proxy(remotes=[{"url": f"{up.url}/api"} for up in (first, place.up)])
+        assert offer_many(place, 2) == versions(place, place.proxy)
+
+
+def test_an_empty_list_does_not_replace_a_collection_that_is_kept(place):
+    cache = {"metadata": {"ttl": "0s"}, "keep_vanished": True}
+    place.configure_proxy(remotes=[{"url": f"{place.up.url}/api"}], cache=cache)
+    assert offer_many(place, 1) == versions(place, place.proxy)
+    offer_empty_list(place.up)
+    assert versions(place, place.proxy) == ["1.0.0"]
+
+
+def test_a_collection_has_the_fields_that_renovate_requires(place):
+    offer_many(place, 1)
+    collection = place.get(place.group, f"{CONTENT}/index/acme/lib/").json()
+    assert collection["deprecated"] is False and collection["highest_version"]["version"] == "1.0.0"
 
 
 def test_bad_entries_and_details_harm_only_their_version(place):
