@@ -4,6 +4,7 @@
 import json
 import os
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -128,6 +129,15 @@ def test_the_server_applies_gitignore(model):
     assert [file["path"] for file in answers if file["shouldIgnore"]] == ignored
 
 
+def object_sizes(place):
+    """The collector may delete an object at any time."""
+    sizes = []
+    for path in Path(place.cluster.blobs).glob("blobs/*/*"):
+        with suppress(FileNotFoundError):
+            sizes.append(path.stat().st_size)
+    return sizes
+
+
 def test_retention_spares_refs_and_the_files_that_commits_share(place):
     model = Model(place.admin, place.repository(KIND, retention=[{"keep_versions": 1}]))
     weights = os.urandom(54321)
@@ -137,8 +147,7 @@ def test_retention_spares_refs_and_the_files_that_commits_share(place):
     place.run_retention()
     assert [commit["id"] for commit in model.read("commits/main")] == [commits[3], commits[1]]
     assert model.files() == {"weights": weights, "a": b"3"}
-    objects = {path for path in Path(place.folder).glob("**/blobs/**/*") if path.is_file()}
-    assert [path.stat().st_size for path in objects].count(len(weights)) == 1
+    assert object_sizes(place).count(len(weights)) == 1
     assert place.admin.repo("DELETE", f"/{model.repo}/acme/lib/{commits[3]}/weights").status == 204
     assert model.files() == {"weights": weights, "a": b"1"}
 
