@@ -631,7 +631,7 @@ static enum err start_cluster(struct program *p, struct why *why)
 static void formats_connect(void)
 {
     meta_set_formats(format_rules);
-    meta_set_presets(format_has_preset);
+    meta_set_presets(format_preset);
     suite_set_kinds(format_suite);
 }
 

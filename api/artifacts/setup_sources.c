@@ -203,7 +203,7 @@ static bool member_add(const struct offer *o, const struct repo *member)
     address_add(o, member, advice);
     json_array_foreach (remotes, i, remote) {
         const char *url = json_get_text(remote, "url");
-        source_add(o, url, type_has_preset(member->type, url) ? NULL : advice);
+        source_add(o, url, type_preset(member->type, url) ? NULL : advice);
     }
     return remotes || member->settings->third_party;
 }

@@ -85,14 +85,17 @@ static enum err preset_read(struct http_request *req, struct quickstart *q, cons
 {
     const json_t *preset = preset_find(req, name, q->format->name);
 
-    if (q->remotes)
-        return fail_input(why, "remotes", "specify either 'remotes' or 'preset', not both");
+    if (!q->remotes)
+        q->remotes = json_in(&req->arena, json_pack("[{}]"));
+    json_t *remote = json_array_get(q->remotes, 0);
+    if (json_array_size(q->remotes) != 1 || json_object_get(remote, "url"))
+        return fail_input(why, "remotes", "specify either a 'preset' or the URLs of 'remotes', not both");
     if (!preset)
         return fail_input(why, name, "preset '%.100s' not found", name);
     if (strcmp(json_get_text(preset, "format"), q->format->name) != 0)
         return fail_input(why, name, "the preset '%.100s' is for %s, not for %s", name,
                           json_get_text(preset, "format"), q->format->name);
-    q->remotes = json_in(&req->arena, json_pack("[{s:s}]", "url", json_get_text(preset, "url")));
+    json_object_set_new(remote, "url", json_string(json_get_text(preset, "url")));
     return OK;
 }
 

@@ -29,11 +29,24 @@ static const struct upstream_layout *layout_of(const char *type)
     return &format_clients(format ? format->name : "file")->upstream;
 }
 
+static struct upstream_layout layout_of_remote(const char *type, const char *url)
+{
+    const struct upstream_preset *preset = type ? type_preset(type, url) : NULL;
+    struct upstream_layout layout = *layout_of(type);
+
+    if (preset && preset->test_path && strcasecmp(url, preset->url) == 0) {
+        memset(layout.indexes, 0, sizeof layout.indexes);
+        layout.indexes[0] = (struct upstream_index){ preset->test_path, { preset->test_mark } };
+    }
+    return layout;
+}
+
 /* --- fetching an index --- */
 
 struct tested_remote {
     struct test *test;
     struct upstream_remote remote;
+    struct upstream_layout layout;
     json_t *result;
 };
 
@@ -168,11 +181,13 @@ static void test_begin(struct test *t, const char *type, const json_t *given,
                   one);
         return;
     }
-    one->remote.token_prefix = type ? type_token_prefix(type) : NULL;
+    if (type)
+        upstream_remote_complete(&one->remote, type);
+    one->layout = layout_of_remote(type, one->remote.url);
     upstream_trial(worker_of(t->task.req)->upstream,
                    &(struct trial_order){
                        .remote = &one->remote,
-                       .layout = layout_of(type),
+                       .layout = &one->layout,
                        .secret_is_stored = differs(one->remote.password, given, "password") ||
                                            differs(one->remote.token, given, "token"),
                        .is_brief = t->scope == TEST_CREDENTIALS,

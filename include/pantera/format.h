@@ -126,9 +126,9 @@ struct format {
 const struct format *format_by_root(const char *segment, size_t length);
 const struct format *format_find(const char *name); /* NULL: unknown */
 const struct format *format_at(size_t i);           /* in the order of formats.def; NULL after the last one */
-const struct suite_kind *format_suite(const char *name);   /* for suite_set_kinds */
-const struct meta_format *format_rules(const char *type);  /* for meta_set_formats */
-bool format_has_preset(const char *type, const char *url); /* for meta_set_presets */
+const struct suite_kind *format_suite(const char *name);                        /* for suite_set_kinds */
+const struct meta_format *format_rules(const char *type);                       /* for meta_set_formats */
+const struct upstream_preset *format_preset(const char *type, const char *url); /* for meta_set_presets */
 /* By a repository's type: "file-proxy" gives file and FORMAT_PROXY. NULL: unknown, or the format
  * has no such repositories. */
 const struct format *format_of_type(const char *type, enum format_caps *ret_cap);

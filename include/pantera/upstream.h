@@ -42,6 +42,8 @@ struct upstream_remote {
     int priority;           /* the highest is asked first; equal ones in configured order */
 };
 enum { UPSTREAM_REMOTES = 16 }; /* largest number in a repository */
+/* Adds what the repository's format and the preset of the remote's host know about signing in. */
+void upstream_remote_complete(struct upstream_remote *remote, const char *type);
 
 /* Checks "remotes" in a proxy's configuration: each is {url, username?, password?, token?, auth_host?,
  * refuses_unknown?, aws?, public_key?, priority?}. BAD_REQUEST names unknown keys.

@@ -93,7 +93,7 @@ const struct meta_format *format_rules(const char *type)
 }
 
 /* Only the host counts: a public registry has many folders, such as those of PyTorch's builds. */
-bool format_has_preset(const char *type, const char *url)
+const struct upstream_preset *format_preset(const char *type, const char *url)
 {
     const struct format *f = format_of_type(type, NULL);
 
@@ -101,9 +101,9 @@ bool format_has_preset(const char *type, const char *url)
         size_t origin_length = strlen("https://") + strcspn(p->url + strlen("https://"), "/");
         if (strncasecmp(url, p->url, origin_length) == 0 &&
             (!url[origin_length] || url[origin_length] == '/'))
-            return true;
+            return p;
     }
-    return false;
+    return NULL;
 }
 
 const struct format *format_by_root(const char *segment, size_t length)

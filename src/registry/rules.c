@@ -67,7 +67,7 @@ static void proxy_load(struct registry *r, struct repo_entry *e)
         rules->remote_count = 0; /* The proxy is down (flight_next). */
     }
     for (unsigned i = 0; i < rules->remote_count; i++) {
-        rules->remotes[i].token_prefix = type_token_prefix(e->pub.type);
+        upstream_remote_complete(&rules->remotes[i], e->pub.type);
         rules->remotes[i].is_offline = s->offline;
         rules->remotes_hash += (int64_t)(hash_text(rules->remotes[i].url) / 2 / UPSTREAM_REMOTES);
     }

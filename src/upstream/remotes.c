@@ -7,6 +7,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/field.h"
 #include "pantera/base/url_mask.h"
+#include "pantera/meta/repositories/format.h"
 #include "pantera/meta/secret.h"
 
 enum { TEXT_MOST = 4096, PRIORITY_MOST = 1000000 };
@@ -193,6 +194,15 @@ static bool remote_read(struct arena *a, const json_t *from, struct upstream_rem
         .priority = (int)json_integer_value(json_object_get(from, "priority")),
     };
     return true;
+}
+
+void upstream_remote_complete(struct upstream_remote *remote, const char *type)
+{
+    const struct upstream_preset *preset = type_preset(type, remote->url);
+
+    remote->token_prefix = type_token_prefix(type);
+    if (preset && !remote->auth_host)
+        remote->auth_host = preset->token_host;
 }
 
 static void insert(struct upstream_remote *list, unsigned count, const struct upstream_remote *one)

@@ -215,7 +215,7 @@ void signin_fetch(struct upstream_private *p)
             arena_printf(
                 &p->arena,
                 "the upstream asks for the username and password to be sent to %.100s; to allow that, "
-                "set the remote's \"auth_host\" to that host",
+                "set the remote's auth_host (--remote-auth-host) to that host",
                 url.host));
         return;
     }

@@ -214,7 +214,7 @@ static const char *message_of(struct trial *t, enum trial_problem problem)
             return arena_printf(a,
                                 "%s redirects to %s, and credentials are not forwarded; use that URL instead",
                                 url, origin);
-        if (t->remote.username || t->remote.token)
+        if (r->credentials_status && !t->remote.aws)
             return arena_printf(a, "%s rejected the %s (%s)", url,
                                 t->remote.token ? "token" : "username or password", r->why.text);
         break;

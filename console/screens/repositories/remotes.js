@@ -21,6 +21,7 @@ function upstream(field, remote, remove) {
       [{name: 'url', type: 'text', required: true, attributes: {inputmode: 'url'}}], {url: remote.url});
   const secrets = [
     {name: 'username', type: 'text'}, {name: 'password', type: 'password'}, {name: 'token', type: 'password'},
+    {name: 'auth_host', type: 'text', hint: t('about auth_host')},
     {name: 'aws', type: 'switch', default: false}
   ];
   const fields =

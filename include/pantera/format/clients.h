@@ -59,10 +59,6 @@ struct contents_source {  /* all names are patterns of fnmatch(3) */
     bool joined;     /* the manifest consists of all matching members in the uppermost folder */
 };
 
-struct upstream_preset {
-    const char *name, *url, *description;
-};
-
 struct format_clients { /* static const; every member is optional, except `upstream` */
     /* --- names, as package_split gives them (format_name_check) --- */
     const char *name_always; /* a POSIX extended regular expression that every name fits */

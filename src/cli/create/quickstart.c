@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `pantera repo quickstart` and `pantera preset`. The server creates the repositories; this file finds the
- * upstream, and then runs `pantera setup`. */
+/* `pantera repo quickstart`. The server creates the repositories; this file finds the upstream, and then runs
+ * `pantera setup`. */
 #include <string.h>
 
 #include "pantera/base/json.h"
@@ -223,33 +223,4 @@ int cli_repo_quickstart(struct cli *cli, int argc, char **argv)
     repositories_print(answer);
     protection_print(cli, body, answer, offer);
     return cli_option(cli, "no-setup") ? CLI_OK : client_set_up(cli, json_get_text(answer, "group"));
-}
-
-/* --- presets --- */
-
-int cli_preset_list(struct cli *cli, int argc, char **argv)
-{
-    static const char *const columns[] = { "NAME:name", "FORMAT:format", "URL:url", "DESCRIPTION:description",
-                                           NULL };
-    int code;
-    const json_t *answer = json_in(&cli->arena, cli_must(cli, "GET", "/presets", NULL, &code));
-    json_t *rows = json_object_get(answer, "presets");
-
-    if (!rows)
-        return code;
-    if (!cli->json) /* Scripts expect the presets that they can change. */
-        json_array_extend(rows, json_object_get(answer, "built_in"));
-    return cli_show(cli, json_incref(rows), columns);
-}
-
-int cli_preset_put(struct cli *cli, int argc, char **argv)
-{
-    return cli_do(cli, "PUT", cli_path(cli, "presets", argv[0], ""),
-                  json_pack("{s:s, s:s, s:s*}", "format", argv[1], "url", argv[2], "description",
-                            cli_option(cli, "description")));
-}
-
-int cli_preset_delete(struct cli *cli, int argc, char **argv)
-{
-    return cli_do(cli, "DELETE", cli_path(cli, "presets", argv[0], ""), NULL);
 }

@@ -41,17 +41,24 @@ static json_t *remote_of(struct arena *a, const char *url)
 static bool credentials_add(struct cli *cli, json_t *remotes)
 {
     const char *user = cli_option(cli, "remote-user"), *secret;
+    const char *auth_host = cli_option(cli, "remote-auth-host");
     bool has_token = cli_option(cli, "remote-token") != NULL, has_aws = cli_option(cli, "remote-aws") != NULL;
     int ways = (user != NULL) + has_token + has_aws;
     json_t *remote = json_array_get(remotes, 0);
 
+    if (auth_host && !user) {
+        cli_say("--remote-auth-host requires --remote-user");
+        return false;
+    }
     if (!ways)
         return true;
     if (json_array_size(remotes) != 1 || ways > 1) {
-        cli_say("credentials need exactly one --remote URL, and only one of --remote-aws, --remote-user and "
+        cli_say("credentials need exactly one upstream, and only one of --remote-aws, --remote-user and "
                 "--remote-token");
         return false;
     }
+    if (auth_host)
+        json_object_set_new(remote, "auth_host", json_text_foreign(auth_host, strlen(auth_host)));
     if (has_aws)
         return json_object_set_new(remote, "aws", json_true()) == 0;
     secret = user ? cli_password(cli, "Upstream password", "PANTERA_REMOTE_PASS", false)
@@ -92,5 +99,7 @@ bool remotes_from_options(struct cli *cli, json_t **ret)
     *ret = urls ? json_in(&cli->arena, json_array()) : NULL;
     json_array_foreach (urls, i, url)
         json_array_append_new(*ret, remote_of(&cli->arena, json_string_value(url)));
+    if (!urls && cli_option(cli, "preset")) /* The server adds the URL. */
+        *ret = json_in(&cli->arena, json_pack("[{}]"));
     return credentials_add(cli, *ret);
 }

@@ -5,8 +5,8 @@
 
 #include "src/cli/cli.h"
 
-/* Reads --remote, --remote-user and --remote-token. *ret is NULL without --remote. False: the error was
- * printed. */
+/* Reads --remote and the options for credentials. *ret is NULL without --remote or --preset. False: the error
+ * was printed. */
 bool remotes_from_options(struct cli *cli, json_t **ret);
 /* Gives all remotes the key of --remote-key, because mirrors of one archive share it. False: the error was
  * printed. */

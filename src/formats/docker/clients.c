@@ -76,8 +76,9 @@ static const char *image_pull(struct arena *a, const json_t *image, const char *
 }
 
 static const struct upstream_preset presets[] = {
-    { "docker-hub", "https://registry-1.docker.io", "Docker Hub" },
-    { "github", "https://ghcr.io", "GitHub Container Registry" },
+    { "docker-hub", "https://registry-1.docker.io", "Docker Hub", .token_host = "auth.docker.io" },
+    { "github", "https://ghcr.io", "GitHub Container Registry", .test_path = "v2/homebrew/core/jq/tags/list",
+      .test_mark = "\"tags\"" },
     { "quay", "https://quay.io", "Quay" },
     { "kubernetes", "https://registry.k8s.io", "Kubernetes" },
     { "microsoft", "https://mcr.microsoft.com", "Microsoft Artifact Registry" },

@@ -180,9 +180,11 @@ static enum err file_validate(const struct response *r, struct why *why)
 }
 
 static const struct upstream_preset presets[] = {
-    { "nodejs", "https://nodejs.org/dist", "Node.js downloads" },
+    { "nodejs", "https://nodejs.org/dist", "Node.js downloads", .test_path = "index.json",
+      .test_mark = "\"version\"" },
     { "gradle-distributions", "https://services.gradle.org/distributions", "Gradle downloads" },
-    { "rustup", "https://static.rust-lang.org", "Rust toolchains" },
+    { "rustup", "https://static.rust-lang.org", "Rust toolchains",
+      .test_path = "dist/channel-rust-stable.toml.sha256", .test_mark = "channel-rust-stable" },
     { 0 },
 };
 

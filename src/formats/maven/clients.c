@@ -145,10 +145,14 @@ static const char *folders(struct arena *a, const char *name)
     "tr -d '\\r\\n' <\"$HOME/.m2/settings.xml\" | sed 's/<!--/\\n&/g; s/-->/&\\n/g' | grep -v '^<!--' | "    \
     "grep -o '<url>[^<]*'"
 static const struct upstream_preset presets[] = {
-    { "google-maven", "https://dl.google.com/dl/android/maven2", "Google's Maven repository" },
-    { "gradle-plugins", "https://plugins.gradle.org/m2", "Gradle Plugin Portal" },
+    { "google-maven", "https://dl.google.com/dl/android/maven2", "Google's Maven repository",
+      .test_path = "master-index.xml", .test_mark = "<metadata" },
+    { "gradle-plugins", "https://plugins.gradle.org/m2", "Gradle Plugin Portal",
+      .test_path = "com/gradle/plugin-publish/com.gradle.plugin-publish.gradle.plugin/maven-metadata.xml",
+      .test_mark = "<metadata" },
     { "jitpack", "https://jitpack.io", "JitPack" },
-    { "clojars", "https://repo.clojars.org", "Clojars" },
+    { "clojars", "https://repo.clojars.org", "Clojars", .test_path = "ring/ring/maven-metadata.xml",
+      .test_mark = "<metadata" },
     { 0 },
 };
 

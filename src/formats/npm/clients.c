@@ -31,7 +31,7 @@ static void manifest_read(struct package_contents *c, char *text, const char *ke
 }
 
 static const struct upstream_preset presets[] = {
-    { "jsr", "https://npm.jsr.io", "JSR" },
+    { "jsr", "https://npm.jsr.io", "JSR", .test_path = "@jsr/std__path", .test_mark = "\"dist-tags\"" },
     { 0 },
 };
 

@@ -113,7 +113,8 @@ static const char *pypi_foreign_path(struct http_request *req, const struct repo
 }
 
 static const struct upstream_preset presets[] = {
-    { "pytorch-cpu", "https://download.pytorch.org/whl/cpu", "PyTorch for CPUs" },
+    { "pytorch-cpu", "https://download.pytorch.org/whl/cpu", "PyTorch for CPUs", .test_path = "torch/",
+      .test_mark = ".whl" },
     { 0 },
 };
 

@@ -7,21 +7,21 @@
 #include "storage/meta/artifacts/objects.h"
 
 static const struct meta_format *(*find_format)(const char *type);
-static bool (*has_preset)(const char *type, const char *url);
+static const struct upstream_preset *(*find_preset)(const char *type, const char *url);
 
 void meta_set_formats(const struct meta_format *(*find)(const char *type))
 {
     find_format = find;
 }
 
-void meta_set_presets(bool (*has)(const char *type, const char *url))
+void meta_set_presets(const struct upstream_preset *(*find)(const char *type, const char *url))
 {
-    has_preset = has;
+    find_preset = find;
 }
 
-bool type_has_preset(const char *type, const char *url)
+const struct upstream_preset *type_preset(const char *type, const char *url)
 {
-    return has_preset && has_preset(type, url);
+    return find_preset ? find_preset(type, url) : NULL;
 }
 
 const struct meta_format *type_rules(const char *type)

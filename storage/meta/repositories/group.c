@@ -73,7 +73,7 @@ static bool proxy_is_private(const char *type, const json_t *settings)
     json_array_foreach (json_object_get(settings, "remotes"), i, remote) {
         bool has_credentials = json_object_get(remote, "username") || json_object_get(remote, "token") ||
                                json_flag_at(remote, "aws");
-        if ((has_credentials || is_limited) && !type_has_preset(type, json_get_text(remote, "url")))
+        if ((has_credentials || is_limited) && !type_preset(type, json_get_text(remote, "url")))
             return true;
     }
     return false;

@@ -26,6 +26,7 @@ SHOWN = ("file", "session", "provider", "storage")
 ELSEWHERE = {**{f"{noun} show": "test_cli_verbs.py" for noun in SHOWN}, "convert": "test_convert.py",
              "agent": "test_agent_program.py", "repo edit": "test_cli_changes.py",
              "repo access": "test_dormant_grants.py", "block widen": "test_block_reach.py",
+             "preset test": "test_presets.py",
              "migrate": "test_migrate.py", "export": "test_migrate.py", "status": "test_cli_status.py",
              "package history": "test_docker_kinds.py", "package restore": "test_package_restore.py",
              **dict.fromkeys(("api", "repo clear-cache", "role grant", "role revoke"),

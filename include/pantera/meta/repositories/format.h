@@ -143,8 +143,17 @@ struct meta_format {
 /* `find` gives the rules for a repository's type; NULL: there is no such type. Call it once, before the
  * cluster starts. Without it every type exists and has no rules (tools, unit tests). */
 void meta_set_formats(const struct meta_format *(*find)(const char *type));
-/* `has` answers type_has_preset. Without it, no type has presets. */
-void meta_set_presets(bool (*has)(const char *type, const char *url));
+
+/* A well-known public registry. What we know about it applies to every remote on its host, whether or not the
+ * user has named the preset. */
+struct upstream_preset {
+    const char *name, *url, *description;
+    const char *token_host; /* may get the remote's username and password; NULL: only its own host */
+    /* A file below `url` and a text in it, if the registry lacks those that its format's test requests. */
+    const char *test_path, *test_mark;
+};
+/* `find` answers type_preset. Without it, no type has presets. */
+void meta_set_presets(const struct upstream_preset *(*find)(const char *type, const char *url));
 
 const struct meta_format *type_rules(const char *type); /* or NULL */
 size_t type_format_length(const char *type);            /* of "x" in "x", "x-proxy" and "x-group" */
@@ -157,7 +166,7 @@ bool type_cooldown_is_opt_in(const char *type);
 const char *type_token_prefix(const char *type);
 bool type_conceals_names(const char *type);
 bool type_avoids_redirects(const char *type);
-bool type_has_preset(const char *type, const char *url); /* The URL is that of a built-in preset. */
+const struct upstream_preset *type_preset(const char *type, const char *url); /* on the URL's host, or NULL */
 bool type_can_have_name(const char *type, const char *repo);
 /* An unknown type gives a zeroed identity. */
 struct file_identity file_identify(struct arena *a, const char *type, const char *path);
