@@ -7,6 +7,7 @@ import re
 
 import pytest
 
+from cran_kit import package as r_package
 from deb_kit import small_deb
 from dialect import Dialect
 from gem_kit import gem
@@ -190,6 +191,14 @@ def test_formats_check_the_files_that_do_not_come_by_their_protocol(admin):
     admin.put(f"/artifactory/debs/pool/aa_1_all.deb;{place}", small_deb("aa", "1"))
     assert b"Components: c\n" in admin.get("/debs/dists/old/InRelease").body
     assert aql(admin, '{"@deb.component": "c"}') == ["aa/1/aa_1_all.deb"]
+
+
+def test_the_form_for_r_names_the_folder_of_its_file(admin):
+    repository(admin, "rlibs", "cran")
+    fields = {"r.asset": r_package("lib", "1.0"), "r.asset.pathId": "src/contrib"}
+    upload = f"{REST}/components?repository=rlibs"
+    assert status(admin, "POST", upload, *form(fields, "lib_1.0.tar.gz")) == 204
+    assert b"Package: lib" in admin.get("/rlibs/src/contrib/PACKAGES").body
 
 
 BROWSE = "/service/rest/repository/browse"

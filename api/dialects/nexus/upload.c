@@ -2,7 +2,7 @@
 /* Uploads a component, which is Nexus's word for the files of one version.
  *
  *   1. form_receive (form.h) receives all files, and calls on_form.
- *   2. Each file gets its path. named_store takes it from the file's name and the field "directory". If the
+ *   2. Each file gets its path. named_store takes it from the file's name and its folder. If the
  *      format has *coordinates*, such as Maven's group, artifact and version, coordinates_store computes it
  *      from them. A *descriptor*, such as a POM, supplies the coordinates that the form lacks, and is
  *      generated if the form asks for that.
@@ -79,14 +79,21 @@ static bool path_set(struct form *f, struct form_file *file, const char *path)
 
 /* --- formats whose files have a name and perhaps a folder --- */
 
+/* The form for R has a folder for each file. */
+static const char *folder_of(struct form *f, const struct form_file *file)
+{
+    const char *own = file_text(f, file, "pathId");
+    const char *folder = *own ? own : json_get_text(f->texts, "directory");
+
+    return folder + (*folder == '/');
+}
+
 static void named_store(struct form *f)
 {
-    const char *folder = json_get_text(f->texts, "directory");
-    size_t length = strlen(folder += *folder == '/');
-
     for (struct form_file *file = f->files; file < f->files + f->file_count; file++) {
         const char *name = *file_text(f, file, "filename") ? file_text(f, file, "filename") : file->name;
-        const char *slash = length && folder[length - 1] != '/' ? "/" : "";
+        const char *folder = folder_of(f, file);
+        const char *slash = *folder && !text_has_suffix(folder, "/") ? "/" : "";
         if (!*name) {
             reply_fail_text(f->req, ERR_BAD_REQUEST, "the field '%.100s.filename' is required", file->field);
             return;
