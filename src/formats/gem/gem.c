@@ -48,14 +48,43 @@ static const struct document_kind info = {
     PACKAGE_DATES(gem_locate_undated),
 };
 
-static void info_get(struct http_request *req, const struct repo *repo, const char *const *values)
-{
-    struct document d = gem_info_document(&req->arena, &info, values[0]);
+static const struct document_kind version_list = {
+    .name = "gem-version-list",
+    .limit = GEM_INFO_MOST,
+    .hosted = package_hosted,
+    .compose = info_compose,
+    .find_package = package_find_any,
+    .instead = gem_info_instead,
+    .parse = gem_info_parse,
+    .render = gem_version_list_render,
+    PACKAGE_DATES(gem_locate_undated),
+};
 
-    if (gem_name_valid(values[0]))
+static void gem_document_send(struct http_request *req, const struct repo *repo,
+                              const struct document_kind *kind, const char *name)
+{
+    struct document d = gem_info_document(&req->arena, kind, name);
+
+    if (gem_name_valid(name))
         registry_document(req, repo, &d, reply_fail);
     else
-        reply_fail_text(req, ERR_NOT_FOUND, "'%.80s' is not a valid gem name", values[0]);
+        reply_fail_text(req, ERR_NOT_FOUND, "'%.80s' is not a valid gem name", name);
+}
+
+static void info_get(struct http_request *req, const struct repo *repo, const char *const *values)
+{
+    gem_document_send(req, repo, &info, values[0]);
+}
+
+/* Update bots read release dates only from here. */
+static void version_list_get(struct http_request *req, const struct repo *repo, const char *const *values)
+{
+    const char *name = text_without_suffix(&req->arena, values[0], ".json");
+
+    if (name)
+        gem_document_send(req, repo, &version_list, name);
+    else
+        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", values[0]);
 }
 
 /* A repository without gems has empty lists. */
@@ -365,6 +394,7 @@ static void gem_handle(struct http_request *req, const struct repo *repo, const 
         { READ | HTTP_M_POST | HTTP_M_DELETE, REPO_READ, API "gems/:name/owners", owners },
         { READ | HTTP_M_POST | HTTP_M_DELETE, REPO_READ, API "gems/:name/owners.yaml", owners },
         { READ, REPO_READ, API "search.json", search },
+        { READ, REPO_READ, API "versions/:file", version_list_get },
         { READ, REPO_READ, ":list", list_get },
         { HTTP_M_DELETE, REPO_DELETE, "...", format_delete_file },
         { 0 },

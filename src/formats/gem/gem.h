@@ -40,6 +40,9 @@ enum err gem_info_parse(const struct document_source *s, const struct document_r
                         struct releases *ret, struct why *why);
 enum err gem_info_render(const struct document_request *q, const struct releases *all, struct buf *ret,
                          struct document_answer *answer, struct why *why);
+/* The same releases as /api/v1/versions/NAME.json, newest first. */
+enum err gem_version_list_render(const struct document_request *q, const struct releases *all,
+                                 struct buf *ret, struct document_answer *answer, struct why *why);
 
 /* --- versions.c: /versions and what follows from it --- */
 extern const struct suite_kind gem_suite;

@@ -265,3 +265,35 @@ enum err gem_info_render(const struct document_request *q, const struct releases
     answer->content_type = "text/plain; charset=utf-8";
     return buf_err(ret);
 }
+
+/* --- /api/v1/versions/NAME.json --- */
+
+/* The index separates the parts of a requirement with '&'. */
+static const char *requirement_of(struct arena *a, const char *line, const char *key)
+{
+    const char *text = fact(a, line, key);
+
+    return text ? text_replace(a, text, "&", ", ") : NULL;
+}
+
+static json_t *version_json(struct arena *a, const struct release *r)
+{
+    char time[32];
+
+    return json_pack("{s:s, s:s, s:b, s:s?, s:s?, s:s?, s:s?}", "number", r->version, "platform", r->variant,
+                     "prerelease", gem_version_is_early(r->version), "created_at",
+                     r->released_ms > 0 ? clock_rfc3339(r->released_ms, time) : NULL, "ruby_version",
+                     requirement_of(a, r->entry, "ruby:"), "rubygems_version",
+                     requirement_of(a, r->entry, "rubygems:"), "sha", fact(a, r->entry, "checksum:"));
+}
+
+enum err gem_version_list_render(const struct document_request *q, const struct releases *all,
+                                 struct buf *ret, struct document_answer *answer, struct why *why)
+{
+    json_t *versions = json_array();
+
+    for (unsigned i = all->count; i-- > 0 && !budget_spent();)
+        if (all->list[i].state != RELEASE_YANKED)
+            json_array_append_new(versions, version_json(q->arena, &all->list[i]));
+    return document_json(versions, ret, answer);
+}

@@ -172,6 +172,20 @@ def test_a_block_changes_every_list(place, hosted, blocked):
     assert [text(place, repo, "versions") for repo in repos] == before
 
 
+@pytest.mark.parametrize("hosted", [False, True])
+def test_update_bots_get_the_allowed_versions_with_their_dates(place, hosted):
+    compact(place.up, {"1.0.0": 30, "2.0.0": 20, "3.0.0": 10})
+    for version in ("1.0.0", "2.0.0", "3.0.0") if hosted else ():
+        push(place.admin, "tool", version, place.hosted)
+    place.block("tool", "3.0.0")
+    listed = place.get(place.group, "api/v1/versions/tool.json").json()
+    assert [(each["number"], each["platform"]) for each in listed] == [("2.0.0", "ruby"), ("1.0.0", "ruby")]
+    for each in listed:
+        assert f"checksum:{each['sha']}" in text(place, place.group, "info/tool")
+        assert f"created_at:{each['created_at']}" in text(place, place.group, "info/tool")
+    place.get(place.group, "api/v1/versions/unknown.json", 404)
+
+
 def test_a_list_with_a_block_still_grows_at_its_end(place):
     compact(place.up, {"1.0.0": 30, "2.0.0": 30})
     place.block("tool", "1.0.0")
