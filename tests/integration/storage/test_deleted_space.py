@@ -3,7 +3,6 @@
 import glob
 import json
 import os
-import shutil
 import time
 from contextlib import suppress
 
@@ -187,7 +186,7 @@ def test_deletions_can_be_undone_after_a_restore(make_bench, tmp_path):
     for name in "gone", "empty", "retired":
         bench.admin.must("DELETE", f"/repositories/{name}")
     bench.admin.must("DELETE", "/storages/retired")
-    shutil.rmtree(tmp_path / "retired")
+    (tmp_path / "retired").rename(tmp_path / "removed")  # The node may still be writing its marker there.
     folder_storage(bench.admin, tmp_path)
     back_up(bench.admin, [bench.node])
     bench.cli("check", "--quick")
