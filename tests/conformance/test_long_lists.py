@@ -151,6 +151,20 @@ def test_imported_npm_versions_are_appended_and_keep_their_metadata(site, metada
     assert {version for version, entry in document["versions"].items() if "deprecated" in entry} == set(known)
 
 
+def test_an_imported_npm_version_becomes_latest_only_if_it_is_the_highest(site):
+    package = Package(site, KINDS["npm"])
+
+    def latest_after_import(version):
+        archive = package.kind.archive(None, package.name, version)
+        assert send(site.admin, package.repo, f"{version}.tgz", archive, kind="npm")[0] < 300
+        return package.kind.index(site.admin, package.repo, package.name).json()["dist-tags"]["latest"]
+
+    assert latest_after_import("5.0.0") == "5.0.0"
+    package.grow()  # Each of these publishes names its lower version as `latest`.
+    assert {latest_after_import(f"2.0.{number}") for number in range(3)} == {package.versions[-1]}
+    assert latest_after_import("6.0.0") == "6.0.0"
+
+
 def test_the_list_of_gems_has_the_digest_of_all_versions(site):
     """Only the appended versions are hashed, so the digest continues from a stored state."""
     kind = KINDS["gem"]

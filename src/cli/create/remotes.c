@@ -47,14 +47,14 @@ static bool credentials_add(struct cli *cli, json_t *remotes)
     json_t *remote = json_array_get(remotes, 0);
 
     if (auth_host && !user) {
-        cli_say("--remote-auth-host requires --remote-user");
+        cli_say("--remote-auth-host requires --remote-user and --remote URL");
         return false;
     }
     if (!ways)
         return true;
     if (json_array_size(remotes) != 1 || ways > 1) {
-        cli_say("credentials need exactly one upstream, and only one of --remote-aws, --remote-user and "
-                "--remote-token");
+        cli_say("credentials need exactly one --remote URL or a --preset, and only one of --remote-aws, "
+                "--remote-user and --remote-token");
         return false;
     }
     if (auth_host)

@@ -242,6 +242,25 @@ static bool becomes_latest(const json_t *tags, const char *version, bool has_tag
 
 #define NPM_BAD_TAG "'%.70s' is not a valid tag: it looks like a version range or has invalid characters"
 
+const char *npm_doc_highest(const json_t *doc)
+{
+    const char *version, *highest = NULL;
+    json_t *time;
+
+    json_object_foreach (json_object_get(doc, "time"), version, time)
+        if (npm_version_valid(version) &&
+            (!highest || version_latest_compare(&version_order, version, highest) > 0))
+            highest = version;
+    return highest;
+}
+
+/* Imports bring old versions too, which must not replace a `latest` that someone has chosen. */
+static bool import_keeps_latest(const json_t *doc, const char *version, bool is_decided)
+{
+    return json_object_get(json_object_get(doc, "dist-tags"), "latest") &&
+           (is_decided || strcmp(npm_doc_highest(doc), version) != 0);
+}
+
 enum err npm_doc_publish(json_t *doc, const struct npm_release *r, struct why *why)
 {
     json_t *versions = object_of(doc, "versions"), *tags = object_of(doc, "dist-tags"), *version;
@@ -271,8 +290,8 @@ enum err npm_doc_publish(json_t *doc, const struct npm_release *r, struct why *w
     }
     if (channel && strcmp(channel, "latest") != 0)
         json_object_set_new(json_object_get(versions, r->version), NPM_CHANNEL, json_string(channel));
-    bool is_latest_decided = r->moved && npm_doc_moved(doc, r->version) && json_object_get(tags, "latest");
-    if (!is_latest_decided && becomes_latest(tags, r->version, channel != NULL, is_first))
+    bool keeps_latest = r->moved && import_keeps_latest(doc, r->version, npm_doc_moved(doc, r->version));
+    if (!keeps_latest && becomes_latest(tags, r->version, channel != NULL, is_first))
         json_object_set_new(tags, "latest", json_string(r->version));
     if (strcmp(json_get_text(tags, "latest"), r->version) == 0)
         describe(doc, r);

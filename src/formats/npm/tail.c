@@ -37,9 +37,9 @@ static enum err packument_excerpt(const char *data, size_t size, struct tail_exc
     json_object_foreach (awaited, version, manifest)
         tail_excerpt_add_key(x, version);
     json_object_set_new(doc, "versions", members_pick(versions, (const char *const[]){ x->key, NULL }));
-    json_object_set_new(
-        doc, "time",
-        members_pick(folded_open_member(doc, "time"), (const char *const[]){ "created", x->key, NULL }));
+    const json_t *times = folded_open_member(doc, "time");
+    const char *const dated[] = { "created", x->key, npm_doc_highest(doc), NULL };
+    json_object_set_new(doc, "time", members_pick(times, dated));
     json_object_del(doc, MOVED);
     (void)folded_write(&x->text, doc, 0);
     json_decref(doc);
