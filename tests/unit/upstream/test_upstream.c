@@ -546,7 +546,7 @@ static void credentials_go_to_no_host_that_a_realm_names(void **state)
         struct call c = run(f, &with, f->url[0], "v2/a/blobs/1");
         assert_int_equal(c.r.outcome, UPSTREAM_REFUSED);
         assert_int_equal(c.r.err, ERR_UPSTREAM_REFUSED);
-        assert_non_null(strstr(c.r.why.text, "127.0.0.2; to allow that, set the remote's \"auth_host\""));
+        assert_non_null(strstr(c.r.why.text, "127.0.0.2; to allow that, set the remote's auth_host"));
         assert_int_equal(servers[1].connections, 0);
     }
 }
