@@ -60,8 +60,8 @@ static void script_run_partly(sqlite3 *db, const char *script)
     }
 }
 
-/* Runs the migrations after the floor on an empty database, and notes what each has added. Running the earlier
- * ones too would delay the node's start. */
+/* Runs the migrations after the floor on an empty database, and notes what each has added. Running the
+ * earlier ones too would delay the node's start. */
 static void creating_scripts_make(void)
 {
     sqlite3 *db;

@@ -210,8 +210,8 @@ enum err galaxy_locate(const struct document_source *index, const struct file_wa
     return OK;
 }
 
-/* Other JSON must not replace a proxy's good copy. For a collection that it does not have, galaxy_ng returns an
- * empty list. */
+/* Other JSON must not replace a proxy's good copy. For a collection that it does not have, galaxy_ng returns
+ * an empty list. */
 enum err galaxy_validate(const struct response *r, struct why *why)
 {
     enum err e = validate_json_format(r, why);

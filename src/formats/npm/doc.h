@@ -44,7 +44,7 @@ struct npm_release {
 };
 /* Adds a version. CONFLICT: it exists. AGAIN: `moved`, and it exists with the same content. */
 enum err npm_doc_publish(json_t *doc, const struct npm_release *r, struct why *why);
-/* The highest version that has a date, preferably not a prerelease; or NULL. An excerpt (tail.c) has it too. */
+/* The highest version that has a date, preferably not a prerelease; or NULL. Excerpts have it too. */
 const char *npm_doc_highest(const json_t *doc);
 /* moved.c: call it when an imported version has been added. Applies what the other registry's
  * document says about the version. True: that document knows the version, and has decided about `latest`. */

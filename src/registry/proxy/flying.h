@@ -242,7 +242,7 @@ void flight_show_head(struct flight *f, int64_t length, const struct digest_valu
 /* fetch.c */
 void flight_ask_resume(struct flight *f);
 void flight_differs(struct flight *f); /* Upstream's file is not the one whose beginning is here. */
-void flight_fetch(struct flight *f); /* begins with the first remote */
+void flight_fetch(struct flight *f);   /* begins with the first remote */
 /* The remote failed with `e`, or does not have the file. Tries the next one, but ends the
  * flight if a client has already got bytes. */
 void flight_again(struct flight *f, enum err e, const struct why *why);

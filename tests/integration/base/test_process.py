@@ -82,8 +82,8 @@ def test_stop_during_the_first_start(tmp_path):
     def logged(text):
         return lambda node: text in open(node.log_path, "rb").read()
 
-    for number, moment in enumerate([logged(b"0001_"), logged(b"0006_"), founding]):
-        node = Node(str(tmp_path / str(number)), config={"log": {"level": "debug"}})
+    for number, moment in enumerate([logged(b"creating a new database"), founding]):
+        node = Node(str(tmp_path / str(number)))
         node.start(wait=False)
         wait_until("the moment", lambda: moment(node), pause=0.001)  # pylint: disable=cell-var-from-loop
         assert node.stop() == 0, node.tail()

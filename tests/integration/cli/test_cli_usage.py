@@ -53,6 +53,8 @@ class Stub(http.server.BaseHTTPRequestHandler):
             value |= {"full_backups": {"state": "good", "message": "good"}}
         if self.path.startswith("/api/v1/affected?"):
             value |= {"credentials": {"items": []}, "changes": {"items": []}, "unchecked": []}
+        if self.path.endswith(("/presets", "/remotes/test")):
+            value |= {"built_in": [{"name": "docker-hub"}], "remotes": [{"status": "ok"}]}
         if self.path.endswith("/setup"):
             value["clients"].append({"name": "yarn", "configure": [{"locks": ["yarn.lock"]}]})
         if self.path.endswith("/repositories/libs"):
