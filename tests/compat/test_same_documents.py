@@ -109,14 +109,21 @@ def without_description(data):
     return json.dumps(fields, separators=(",", ":")).encode()
 
 
+def without_other_dates(version, entry):
+    """Today's entry of an npm version also repeats the date of the highest one."""
+    fields = json.loads(entry)
+    fields["time"] = {key: fields["time"][key] for key in ("created", "modified", version)}
+    return json.dumps(fields, separators=(",", ":"))
+
+
 def stored_documents(node):
     rows = select(node, "SELECT r.name, path, key FROM artifact a JOIN blob b ON b.id = a.blob_id "
                         "JOIN repository r ON r.id = a.repo_id WHERE path LIKE '.%.json'")
     files = {file.name: file for file in Path(node.dir).rglob("*")}
     found = {(repo, path): files[Path(key).name].read_bytes() for repo, path, key in rows}
     found |= {key: without_description(data) for key, data in found.items() if key[1].startswith(".npm/")}
-    for key, entry in select(node, "SELECT key, entry FROM document_tail WHERE position > 0"):
-        found["tail", key] = entry.encode()
+    for path, key, entry in select(node, "SELECT path, key, entry FROM document_tail WHERE position > 0"):
+        found["tail", key] = (without_other_dates(key, entry) if path.startswith(".npm/") else entry).encode()
     return {key: DATE_OR_REVISION.sub(rb"\1", data) for key, data in found.items()}
 
 
