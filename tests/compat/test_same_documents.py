@@ -109,11 +109,10 @@ def without_description(data):
     return json.dumps(fields, separators=(",", ":")).encode()
 
 
-def without_other_dates(version, entry):
-    """Today's entry of an npm version also repeats the date of the highest one."""
-    fields = json.loads(entry)
-    fields["time"] = {key: fields["time"][key] for key in ("created", "modified", version)}
-    return json.dumps(fields, separators=(",", ":"))
+def with_entry(data, entry):
+    """Today's entries for npm also have the date of the highest version, so their tails fill up sooner."""
+    base, last = json.loads(data), json.loads(entry)
+    return json.dumps(last | {key: base[key] | last[key] for key in ("versions", "time")})
 
 
 def stored_documents(node):
@@ -121,9 +120,14 @@ def stored_documents(node):
                         "JOIN repository r ON r.id = a.repo_id WHERE path LIKE '.%.json'")
     files = {file.name: file for file in Path(node.dir).rglob("*")}
     found = {(repo, path): files[Path(key).name].read_bytes() for repo, path, key in rows}
+    tails = ("SELECT name, path, key, entry FROM document_tail JOIN repository ON id = repo_id "
+             "WHERE position > 0 ORDER BY position")
+    for repo, path, key, entry in select(node, tails):
+        if path.startswith(".npm/"):
+            found[repo, path] = with_entry(found[repo, path], entry)
+        else:
+            found["tail", key] = entry.encode()
     found |= {key: without_description(data) for key, data in found.items() if key[1].startswith(".npm/")}
-    for path, key, entry in select(node, "SELECT path, key, entry FROM document_tail WHERE position > 0"):
-        found["tail", key] = (without_other_dates(key, entry) if path.startswith(".npm/") else entry).encode()
     return {key: DATE_OR_REVISION.sub(rb"\1", data) for key, data in found.items()}
 
 
