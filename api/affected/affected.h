@@ -68,9 +68,10 @@ struct affected {
     bool has_skipped_members; /* of a campaign or a file name, so an empty answer proves nothing */
     json_t *digests;          /* of questions and campaigns, as keys with DIGEST_PREFIX */
     json_t *tagged_images;    /* digest → {certain, tags}: what the tags among the questions stand for */
-    json_t *narrowed_tags;  /* ids in `downloads`, as keys: these tags stand for only some of their images */
-    json_t *asked_versions; /* id in `downloads`, for LIST_DOWNLOADS → true unless it is ambiguous */
-    enum err name_err;      /* the name looks wrong, so "nobody" would mislead */
+    json_t *narrowed_tags;   /* ids in `downloads`, as keys: these tags stand for only some of their images */
+    json_t *asked_versions;  /* id in `downloads`, for LIST_DOWNLOADS → true unless it is ambiguous */
+    json_t *source_families; /* as keys: their source packages have been checked for gaps */
+    enum err name_err;       /* the name looks wrong, so "nobody" would mislead */
     struct contents_search *contents;
     struct download_search *downloads;
     struct spread *spread; /* NULL: the caller may not read the audit log */

@@ -208,6 +208,7 @@ static void affected_begin(struct http_request *req, json_t *questions, bool is_
                             .digests = json_in(a, json_object()),
                             .tagged_images = json_in(a, json_object()),
                             .narrowed_tags = json_in(a, json_object()),
+                            .source_families = json_in(a, json_object()),
                             .asked_versions = json_in(a, json_object()),
                             .gaps = { .unchecked_families = json_in(a, json_object()),
                                       .scanned_families = json_in(a, json_object()),

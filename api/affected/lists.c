@@ -282,8 +282,10 @@ static void binaries_search(struct package_search *s)
 
     if (!block_source_kind(f->arena, s->wanted.kind))
         return;
-    f->gaps.lacks_sources = f->gaps.lacks_sources || source_packages_are_pending(f->reader) ||
-                            source_packages_are_missing(f->reader, s->wanted.kind);
+    if (!f->gaps.lacks_sources && !json_object_get(f->source_families, s->wanted.kind))
+        f->gaps.lacks_sources =
+            source_packages_are_pending(f->reader) || source_packages_are_missing(f->reader, s->wanted.kind);
+    json_object_set_new(f->source_families, s->wanted.kind, json_true());
     binaries_each(f->reader, s->wanted.kind, s->wanted.key, on_binary, s);
 }
 
