@@ -98,6 +98,7 @@ def make_repositories(admin):
     half = {n: ["read"] for n, _, _ in REPOS[::2]}
     admin.put_role("half", {"api_search_permissions": ["read"], "adapter_basic_permissions": half})
     admin.put_user("half", roles=["half"])
+    admin.put("/files/first", b"x")  # A folder without any of the files would count as not mounted.
 
 
 # One statement for many rows, because the full-text index writes a segment for each statement.
