@@ -104,7 +104,10 @@ bool source_packages_are_pending(struct meta_reader *r)
 {
     enum { SCHEMA_WITH_SOURCES = 89 };
 
-    return meta_reader_schema(r) < SCHEMA_WITH_SOURCES ||
+    if (meta_reader_schema(r) < SCHEMA_WITH_SOURCES)
+        return true;
+    /* Only an upgrade leaves such files, and the query reads the whole queue. */
+    return meta_upgraded_ms(r) &&
            sql_exists(r, "SELECT 1 FROM rewrite WHERE name GLOB 'source packages*' UNION ALL "
                          "SELECT 1 FROM content_file f CROSS JOIN repository r ON r.id = f.repo_id "
                          "WHERE f.due_ms < 0 AND f.kind = '" CONTENT_PACKAGE "'");
